@@ -8,15 +8,15 @@ const string Usage = """
       projection, give-up and vote. By default, all these run.
       The scenario processor needs a build of samples/ReplicatedCounter as PROGRAM.
 
-    usage: dotnet run --project tests/Contracts/ActorQuorum.Formats.Generator -- release CHECKOUT COMMIT LEVEL
+    usage: dotnet run --project tests/Contracts/ActorQuorum.Formats.Generator -- release CHECKOUT COMMIT
       Records a cluster and a backup of a release in tests/FormatExamples/releases/COMMIT.zip. CHECKOUT has Release builds of
-      src/ActorQuorum.Cli and samples/Bank, and LEVEL is the highest feature level of the release.
+      src/ActorQuorum.Cli and samples/Bank.
     """;
 
-if (args is ["release", var checkout, var commit, var levelText] && int.TryParse(levelText, out var level))
+if (args is ["release", var checkout, var commit])
 {
     Ports.ThrowIfInUse();
-    using var release = new ReleaseBuild(Path.GetFullPath(checkout), level);
+    using var release = new ReleaseBuild(Path.GetFullPath(checkout));
     var recording = new ExampleSet();
     await ReleaseScenario.RunAsync(release, commit, recording);
     recording.Save(Path.Combine(Repository.Root, "tests", "FormatExamples", ReleaseScenario.Folder));

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -73,9 +72,6 @@ internal static class History
         using var response = await node.SendAsync(
             "watch", new { create_request = new { key = range.Start, range_end = range.End, start_revision = revision } },
             CancellationToken.None);
-
-        // The first release has no watches.
-        if (response.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.NotImplemented) return revision + 1;
         using var reader = new StreamReader(await response.Content.ReadAsStreamAsync());
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         while (await reader.ReadLineAsync(timeout.Token) is { } line)

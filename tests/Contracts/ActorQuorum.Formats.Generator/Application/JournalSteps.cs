@@ -1,4 +1,3 @@
-#if !NO_JOURNAL
 using ActorQuorum.AkkaHosting;
 using ActorQuorum.Stores;
 using Akka;
@@ -50,9 +49,7 @@ internal sealed class JournalSteps(ActorSystem system, CancellationToken timeout
         builder.Services.AddAkka("recording", akka =>
         {
             akka.WithQuorum(store).WithQuorumPersistence().AddHocon(Settings, HoconAddMode.Prepend);
-#if !NO_PROJECTIONS
             if (step == Project) SequenceProjection.AddTo(akka, Deposits);
-#endif
         });
         using var host = builder.Build();
         await host.StartAsync(timeout.Token);
@@ -64,10 +61,8 @@ internal sealed class JournalSteps(ActorSystem system, CancellationToken timeout
                 Write => await steps.WriteAsync(),
                 Read => await steps.ReadAsync(),
                 Continue => await steps.ContinueAsync(),
-#if !NO_PROJECTIONS
                 Project => await SequenceProjection.CatchUpAsync(
                     store, await steps.ToListAsync(steps.Queries.CurrentEventsByTag(Deposits, Offset.NoOffset())), timeout.Token),
-#endif
                 _ => throw new ArgumentException($"There is no step \"{step}\".", nameof(step)),
             };
         }
@@ -144,4 +139,3 @@ internal sealed class JournalSteps(ActorSystem system, CancellationToken timeout
     private async Task<List<T>> ToListAsync<T>(Source<T, NotUsed> query) =>
         [.. await query.RunWith(Sink.Seq<T>(), system.Materializer()).WaitAsync(timeout)];
 }
-#endif

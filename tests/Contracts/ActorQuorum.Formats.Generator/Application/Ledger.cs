@@ -1,4 +1,3 @@
-#if !NO_JOURNAL
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
@@ -63,4 +62,3 @@ internal sealed class Ledger : ReceivePersistentActor
 
     public sealed record DeleteSnapshotAt(long SequenceNr);
 }
-#endif

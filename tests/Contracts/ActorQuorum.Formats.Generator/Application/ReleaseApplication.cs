@@ -1,9 +1,7 @@
+using ActorQuorum.Client;
 using ActorQuorum.Configuration;
 using ActorQuorum.Server;
 using Microsoft.Extensions.Logging.Abstractions;
-#if !NO_JOURNAL
-using ActorQuorum.Client;
-#endif
 
 namespace ActorQuorum.Formats.Generator.Application;
 
@@ -14,14 +12,10 @@ namespace ActorQuorum.Formats.Generator.Application;
 /// </summary>
 internal static class ReleaseApplication
 {
-    public const string LevelQuestion = "level";
-
     public static Task RunAsync(string[] arguments) => arguments switch
     {
         ["run", "-c", var config] => RunNodeAsync(NodeOptionsReader.Load(config, null)),
-#if !NO_JOURNAL
         [var step, var endpoint, var password, var outputFile] => RunClientAsync(step, endpoint, password, outputFile),
-#endif
         _ => throw new ArgumentException("Expected: run -c CONFIG, or STEP ENDPOINT ROOT-PASSWORD OUTPUT-FILE.", nameof(arguments)),
     };
 
@@ -33,14 +27,6 @@ internal static class ReleaseApplication
             await EtcdServer.StartAsync(node, node.Status.Self.ClientAddress, options.Limits, NullLoggerFactory.Instance, default);
         while (await Console.In.ReadLineAsync() is { } line and not "q")
         {
-#if !NO_JOURNAL
-            if (line == LevelQuestion)
-            {
-                Console.WriteLine($"{LevelQuestion} {node.Status.FeatureLevel}.");
-                continue;
-            }
-#endif
-
             try
             {
                 Console.WriteLine($"the sum is {await node.EnqueueAsync(Counter.Processor, line)}");
@@ -52,11 +38,9 @@ internal static class ReleaseApplication
         }
     }
 
-#if !NO_JOURNAL
     private static async Task RunClientAsync(string step, string endpoint, string password, string outputFile)
     {
         using var client = new QuorumClient(new QuorumClientOptions { Endpoints = [endpoint], User = "root", Password = password });
         await File.WriteAllLinesAsync(outputFile, await JournalSteps.RunAsync(client.Store, step));
     }
-#endif
 }

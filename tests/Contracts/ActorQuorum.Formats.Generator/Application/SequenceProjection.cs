@@ -1,4 +1,3 @@
-#if !NO_PROJECTIONS
 using ActorQuorum.AkkaHosting;
 using ActorQuorum.Stores;
 using Akka.Hosting;
@@ -48,4 +47,3 @@ internal static class SequenceProjection
         }
     }
 }
-#endif

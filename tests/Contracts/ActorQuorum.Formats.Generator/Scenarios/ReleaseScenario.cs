@@ -20,11 +20,14 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
 
     private static readonly int[] s_members = [1, 2, 3];
 
-    private readonly string _archive = Directory.CreateDirectory(Path.Combine(workspace.Root, "archive")).FullName;
+    private static readonly string[] s_questions =
+    [
+        "get app/counter", "login zoë replaced", $"login zoë {Workload.ReaderPassword}", "get app/counter", "get empty", "get large/2/64",
+        $"login root {Workload.RootPassword}", "users", "roles", "leases", "alarms", "cluster", "members", Transcript.JournalKeys,
+        Transcript.OtherHistory,
+    ];
 
-    /// <summary>Whether the release has leases and users. The first release has neither.</summary>
-    private bool _hasLeases;
-    private bool _needsLogin;
+    private readonly string _archive = Directory.CreateDirectory(Path.Combine(workspace.Root, "archive")).FullName;
     private long _sum;
 
     private Gateway Node => workspace[1];
@@ -41,23 +44,15 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
 
     private async Task WriteSnapshotsAsync()
     {
-        var smallMemtable = release.HasIndexFiles ? ", storage.index-memory = 64KiB" : "";
-        await StartAsync("snapshot { entries = 10, trailing-entries = 1 }" + smallMemtable);
-        await WaitForLevelAsync();
-        _hasLeases = await Node.SupportsAsync("lease/leases");
+        await StartAsync("snapshot { entries = 10, trailing-entries = 1 }, storage.index-memory = 64KiB");
         await Workload.WriteAndCompactAsync(Node);
 
-        // These keys fill the memtable, so that a release with index files writes some.
+        // These keys fill the memtable, so that the members write index files.
         var wide = Enumerable.Range(10, 40).Select(i => Workload.Put($"wide/{i}/{new string('k', 1000)}", $"{i}"));
         await Node.CallAsync("kv/txn", new { success = wide });
         await Workload.DeleteAsync(Node, "wide/11", "wide/49");
-        if (_hasLeases)
-        {
-            await Workload.EnableAuthenticationAsync(Node);
-            await Workload.AddWriterRoleAsync(Node);
-            _needsLogin = true;
-        }
-
+        await Workload.EnableAuthenticationAsync(Node);
+        await Workload.AddWriterRoleAsync(Node);
         await WriteAsync(round: 1);
 
         var index = await GetLastIndexAsync();
@@ -73,16 +68,16 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
 
     private async Task<string> WriteLogTailsAsync()
     {
-        await StartAsync();
+        await RestartAsync();
 
         // A change of users can cause a snapshot, so it comes first.
-        if (_hasLeases) await Node.CallAsync("auth/user/grant", new { user = "zoë", role = "writer" });
+        await Node.CallAsync("auth/user/grant", new { user = "zoë", role = "writer" });
         await WaitForAgreementAsync();
         var index = await GetLastIndexAsync();
         await WriteAsync(round: 2);
 
         // The projection has not handled these events and deletes when the cluster stops.
-        if (release.HasProjections) await RunStepAsync(JournalSteps.Write);
+        await RunStepAsync(JournalSteps.Write);
         await WaitForAgreementAsync();
         var expected = await AskAsync(1);
         await workspace.StopAsync(s_members);
@@ -102,14 +97,13 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
     /// <summary>Returns the results of the journal's steps, which come after the backup because they change the content.</summary>
     private async Task<string> BackUpAndContinueAsync(string expected)
     {
-        await StartAsync();
-        string[] login = _needsLogin ? ["--user", $"root:{Workload.RootPassword}"] : [];
+        await RestartAsync();
+        string[] login = ["--user", $"root:{Workload.RootPassword}"];
         using (var aq = release.Aq.Start(_archive, ["snapshot", "save", "backup.snap", "--endpoints", Ports.Client(1), .. login]))
             await aq.WaitForSuccessAsync();
         if (await AskAsync(1) != expected) throw new InvalidOperationException("The content has changed with the restart.");
 
-        List<string> steps = release.HasJournal ? [JournalSteps.Read, JournalSteps.Continue] : [];
-        if (release.HasProjections) steps.Add(JournalSteps.Project);
+        string[] steps = [JournalSteps.Read, JournalSteps.Continue, JournalSteps.Project];
         var results = new StringBuilder();
         foreach (var step in steps) results.Append(Transcript.QuestionPrefix).Append(step).Append('\n').Append(await RunStepAsync(step));
         return results.ToString();
@@ -118,7 +112,7 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
     private async Task WriteAsync(int round)
     {
         await Workload.WriteHistoryAsync(Node, round);
-        if (_hasLeases) await Workload.WriteLeasesAsync(Node, round);
+        await Workload.WriteLeasesAsync(Node, round);
 
         // Values of more than 64 bytes go to value files. Together they fill more than one segment of the log.
         foreach (var length in (int[])[64, 65, 3000])
@@ -132,15 +126,19 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
         _sum += 35;
         await Wait.UntilAsync(() => Task.FromResult(workspace.GetProcess(1).HasPrinted($"the sum is {_sum}")), "the processor has run");
 
-        if (release.HasJournal) await RunStepAsync(JournalSteps.Write);
-        if (release.HasProjections) await RunStepAsync(JournalSteps.Project);
+        await RunStepAsync(JournalSteps.Write);
+        await RunStepAsync(JournalSteps.Project);
     }
 
-    private async Task StartAsync(string settings = "")
+    private async Task StartAsync(string settings)
     {
         foreach (var node in s_members) workspace.Configure(node, s_members, $"{Settings}\n  {settings}");
         await workspace.StartAsync(s_members);
-        if (!_needsLogin) return;
+    }
+
+    private async Task RestartAsync()
+    {
+        await StartAsync("");
         await Wait.UntilAsync(
             async () =>
             {
@@ -149,15 +147,6 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
             },
             "root can log in");
     }
-
-    private Task WaitForLevelAsync() => Wait.UntilAsync(
-        () =>
-        {
-            if (!release.HasJournal) return Task.FromResult(true);
-            workspace.GetProcess(1).Type(ReleaseApplication.LevelQuestion);
-            return Task.FromResult(workspace.GetProcess(1).HasPrinted($"{ReleaseApplication.LevelQuestion} {release.Level}."));
-        },
-        $"the cluster has feature level {release.Level}");
 
     private Task WaitForAgreementAsync() =>
         Wait.UntilAsync(async () => (await Task.WhenAll(s_members.Select(AskAsync))).Distinct().Count() == 1, "the members agree");
@@ -168,16 +157,7 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
         return (await File.ReadAllTextAsync(Path.Combine(workspace.Root, "step.txt"))).ReplaceLineEndings("\n");
     }
 
-    private Task<string> AskAsync(int node)
-    {
-        string[] access =
-        [
-            "get app/counter", "login zoë replaced", $"login zoë {Workload.ReaderPassword}", "get app/counter", "get empty",
-            "get large/2/64", $"login root {Workload.RootPassword}", "users", "roles", "leases", "alarms",
-        ];
-        return Transcript.RecordAsync(
-            workspace[node], [.. _hasLeases ? access : [], "cluster", "members", Transcript.JournalKeys, Transcript.OtherHistory]);
-    }
+    private Task<string> AskAsync(int node) => Transcript.RecordAsync(workspace[node], s_questions);
 
     private async Task<long> GetLastIndexAsync() => Gateway.Number((await Node.CallAsync("maintenance/status"))["raftIndex"]);
 

@@ -11,6 +11,7 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
 {
     private readonly Config _network = LocalNodes.NetworkSettings($"example{Guid.NewGuid():n}");
     private readonly Dictionary<string, (QuorumNode Node, EtcdServer Server, Gateway Gateway)> _running = [];
+    private readonly RecordingLoggers _log = new();
 
     public Gateway this[string name] => _running[name].Gateway;
 
@@ -27,7 +28,7 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
         {
             // With the default intervals, no new snapshot replaces the stored one during a test.
             var options = example.GetOptions(name) with { Akka = _network, Snapshot = new() };
-            var node = await QuorumNode.StartAsync(options, Configure);
+            var node = await QuorumNode.StartAsync(options, Configure, _log);
             var server = await EtcdServer.StartAsync(node, "127.0.0.1:0", options.Limits, NullLoggerFactory.Instance, default);
             _running.Add(name, (node, server, new(server.Address)));
         }
@@ -39,7 +40,7 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
         expected.ShouldContain(answer => answer.IsHistory);
         foreach (var (name, (_, _, gateway)) in _running)
         {
-            await Eventually.ShouldBeAsync(gateway.IsReadyAsync, $"{name} serves reads");
+            await WaitUntilReadyAsync(name);
             var actual = await Transcript.RecordAsync(gateway, expected.Select(answer => answer.Question));
             actual.ShouldBe(string.Concat(expected), name);
         }
@@ -48,7 +49,7 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
     /// <summary>Checks a new cluster that has the example's data. Its history must end with skipped revisions.</summary>
     public async Task ShouldContinueAsync(string name)
     {
-        await Eventually.ShouldBeAsync(this[name].IsReadyAsync, $"{name} serves reads");
+        await WaitUntilReadyAsync(name);
         var stored = example.Answers.Single(answer => answer.IsHistory).Lines;
         var before = Gateway.Number(stored[0].Split(' ')[^1]);
         var after = _running[name].Node.Status.Revision;
@@ -70,4 +71,16 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
     }
 
     public async ValueTask DisposeAsync() => await StopAsync();
+
+    private async Task WaitUntilReadyAsync(string name)
+    {
+        try
+        {
+            await Eventually.ShouldBeAsync(this[name].IsReadyAsync, $"{name} serves reads");
+        }
+        catch (ShouldAssertException e)
+        {
+            throw new TimeoutException($"{name} does not serve reads. The nodes have logged:\n{string.Join('\n', _log.VisibleLines)}", e);
+        }
+    }
 }
