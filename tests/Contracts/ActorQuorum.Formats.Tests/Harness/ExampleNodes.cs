@@ -11,8 +11,14 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
 {
     private readonly Config _network = LocalNodes.NetworkSettings($"example{Guid.NewGuid():n}");
     private readonly Dictionary<string, (QuorumNode Node, EtcdServer Server, Gateway Gateway)> _running = [];
+    private readonly RecordingLoggers _log = new();
 
     public Gateway this[string name] => _running[name].Gateway;
+
+    /// <summary>Adds processors to the nodes.</summary>
+    public Action<QuorumBuilder>? Configure { get; init; }
+
+    public QuorumNode GetNode(string name) => _running[name].Node;
 
     public string GetAddress(string name) => _running[name].Server.Address;
 
@@ -22,7 +28,7 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
         {
             // With the default intervals, no new snapshot replaces the stored one during a test.
             var options = example.GetOptions(name) with { Akka = _network, Snapshot = new() };
-            var node = await QuorumNode.StartAsync(options);
+            var node = await QuorumNode.StartAsync(options, Configure, _log);
             var server = await EtcdServer.StartAsync(node, "127.0.0.1:0", options.Limits, NullLoggerFactory.Instance, default);
             _running.Add(name, (node, server, new(server.Address)));
         }
@@ -31,10 +37,10 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
     /// <summary>Checks every running node. Afterwards, the gateways are logged in as root if the example has users.</summary>
     public async Task ShouldAnswerAsync(IReadOnlyList<Answer> expected)
     {
-        expected.ShouldContain(answer => answer.Question == "history");
+        expected.ShouldContain(answer => answer.IsHistory);
         foreach (var (name, (_, _, gateway)) in _running)
         {
-            await Eventually.ShouldBeAsync(gateway.IsReadyAsync, $"{name} serves reads");
+            await WaitUntilReadyAsync(name);
             var actual = await Transcript.RecordAsync(gateway, expected.Select(answer => answer.Question));
             actual.ShouldBe(string.Concat(expected), name);
         }
@@ -43,13 +49,13 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
     /// <summary>Checks a new cluster that has the example's data. Its history must end with skipped revisions.</summary>
     public async Task ShouldContinueAsync(string name)
     {
-        await Eventually.ShouldBeAsync(this[name].IsReadyAsync, $"{name} serves reads");
-        var before = Gateway.Number(example["history"][0].Split(' ')[^1]);
+        await WaitUntilReadyAsync(name);
+        var stored = example.Answers.Single(answer => answer.IsHistory).Lines;
+        var before = Gateway.Number(stored[0].Split(' ')[^1]);
         var after = _running[name].Node.Status.Revision;
         after.ShouldBeGreaterThan(before + 1_000_000);
-        string[] history = [$"revision {after}", .. example["history"].Skip(1), $"{History.SkippedPrefix}{before + 1} to {after - 1}"];
-        await ShouldAnswerAsync(
-            [.. example.DataAnswers.Select(answer => answer.Question == "history" ? answer with { Lines = history } : answer)]);
+        string[] history = [$"revision {after}", .. stored.Skip(1), $"{History.SkippedPrefix}{before + 1} to {after - 1}"];
+        await ShouldAnswerAsync([.. example.DataAnswers.Select(answer => answer.IsHistory ? answer with { Lines = history } : answer)]);
     }
 
     public async Task StopAsync()
@@ -65,4 +71,16 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
     }
 
     public async ValueTask DisposeAsync() => await StopAsync();
+
+    private async Task WaitUntilReadyAsync(string name)
+    {
+        try
+        {
+            await Eventually.ShouldBeAsync(this[name].IsReadyAsync, $"{name} serves reads");
+        }
+        catch (ShouldAssertException e)
+        {
+            throw new TimeoutException($"{name} does not serve reads. The nodes have logged:\n{string.Join('\n', _log.VisibleLines)}", e);
+        }
+    }
 }
