@@ -150,6 +150,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
         var request = new DigestRequest(number, state.AppliedIndex, state.View.Revision, state.View.Compacted, state.View.Auth.Version)
         {
             DeduplicationCheckpointIndex = state.View.Writes.CheckpointIndex, JournalsCompacted = state.View.Watermark.Journals,
+            Level = state.View.Level,
         };
         _check = new(number, _replica.Self, voters, context.Now, interval / 2);
         Hash(_replica.Self, request);
@@ -167,11 +168,11 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
             if (_latestRequest != request) return;
             _latestRequest = null;
 
-            // Hashes are comparable only if this node has reached the requested revision, and has the same compaction revisions,
-            // authentication version and checkpoint of the deduplication tables as the leader. Otherwise reply without a hash.
+            // Hashes are comparable only if this node has reached the requested revision, and has the same feature level, compaction
+            // revisions, authentication version and checkpoint of the deduplication tables as the leader. Otherwise reply without a hash.
             var view = context.State.View;
             if (request.Revision >= request.Compacted && view.Revision >= request.Revision && view.Compacted == request.Compacted
-                && view.Watermark.Journals == request.JournalsCompacted
+                && view.Watermark.Journals == request.JournalsCompacted && view.Level == request.Level
                 && view.Auth.Version == request.AuthVersion && view.Writes.CheckpointIndex == request.DeduplicationCheckpointIndex
                 && _replica.View.Core.CanVote)
                 context.Tell(new HashState(view, request, from));

@@ -240,6 +240,7 @@ internal static partial class MessageEncoding
             Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision,
             CompactedAndOne = (ulong)(m.Compacted - CompactedRevision.None), AuthVersion = (ulong)m.AuthVersion,
             SealIndex = (ulong)m.DeduplicationCheckpointIndex, JournalsCompacted = (ulong)m.JournalsCompacted,
+            FeatureLevel = (uint)m.Level,
         },
         DigestReply m => new Wire.DigestReply
         {
@@ -275,6 +276,7 @@ internal static partial class MessageEncoding
         Number(m.CompactedAndOne) + CompactedRevision.None, Number(m.AuthVersion))
     {
         DeduplicationCheckpointIndex = Number(m.SealIndex), JournalsCompacted = Number(m.JournalsCompacted),
+        Level = m.FeatureLevel == 0 ? FeatureLevel.Previous : int.CreateSaturating(m.FeatureLevel),
     };
 
     private static DigestReply FromWire(Wire.DigestReply m) =>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Voting;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Remoting.Messages;
 
@@ -148,6 +149,9 @@ internal sealed record DigestRequest(long Number, long Index, long Revision, lon
 
     /// <summary>The leader's compacted revision for journal keys. It must also match the member's.</summary>
     public long JournalsCompacted { get; init; }
+
+    /// <summary>The leader's feature level. It must also match the member's, because it decides what the hash covers.</summary>
+    public int Level { get; init; } = FeatureLevel.Current;
 }
 
 /// <summary>The response to <see cref="DigestRequest"/>. The hash is null if the member cannot compute a comparable one.</summary>

@@ -29,10 +29,11 @@ internal static class JournalRoutingGuard
 
     private const int FailedPrecondition = 9;
 
+    /// <summary>Members store the result of a write to deduplicate retries, so this text must be equal in all releases.</summary>
     public static Rejection Misrouted { get; } = new(
         FailedPrecondition,
         "actorquorum: this journal is spread over several clusters, and the request does not fit this cluster's share; "
-        + "check `aq journal clusters`");
+        + "upgrade the program or aq to version 0.10, and check `aq journal clusters`");
 
     /// <summary>Hashes the fields of a share into a number at or below <see cref="HighestToken"/>.</summary>
     public static long ToToken(params ReadOnlySpan<long> fields)

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Views;
@@ -8,8 +9,8 @@ namespace ActorQuorum.StateMachine.Views;
 /// <summary>
 /// Computes the hash with which members check that their states have not diverged, in steps that can run on any thread. It covers the users
 /// and roles, the last checkpointed checksum of the deduplication tables, and the keys with their readable versions up to
-/// <paramref name="revision"/>. Members with the same compaction revision, auth version and checkpoint get the same hash, even if
-/// <paramref name="view"/> is at a later revision.
+/// <paramref name="revision"/>. Members with the same feature level, compaction revision, auth version and checkpoint get the same hash,
+/// even if <paramref name="view"/> is at a later revision.
 /// </summary>
 internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
 {
@@ -43,7 +44,9 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
     public ulong? Finish()
     {
         Hasher.EndKey();
-        _hash.AppendData(view.Auth.Encode());
+
+        // From this level on, a login can set the key for tokens without changing the auth version, so members may differ in it briefly.
+        _hash.AppendData((view.Level >= FeatureLevel.PrivateTokenKey ? view.Auth.WithTokenKey(default) : view.Auth).Encode());
         var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset()) ^ view.Writes.CheckpointChecksum;
         return _hasFailed || view.MayLackVersions ? null : hash;
     }

@@ -24,7 +24,7 @@ internal sealed class IdHistory(Random random, int level)
 
     public int DeletedTo { get; private set; }
 
-    /// <summary>Whether a writer fails to copy its record after a move. Writers of version 0.11 do not try it.</summary>
+    /// <summary>Whether a writer fails to copy its record after a move.</summary>
     public bool LeavesRecords { get; } = random.OneIn(3);
 
     /// <summary>Adds the steps to an error.</summary>
@@ -90,7 +90,7 @@ internal sealed class IdHistory(Random random, int level)
         {
             var to = State.Length - random.Next(2);
             Steps.Add($"deletes {to}");
-            await actor.DeleteEventsAsync(to);
+            await Site.DeleteEventsAsync(actor, Id, to);
             DeletedTo = Math.Max(DeletedTo, to);
         }
 

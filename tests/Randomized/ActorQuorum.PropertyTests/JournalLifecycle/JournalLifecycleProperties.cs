@@ -104,9 +104,12 @@ internal sealed class JournalLifecycleProperties(Random random)
 
     private async Task DeleteEventsAsync(ModelId id)
     {
-        UpgradeIfMoved();
         var to = random.Pick(id.Snapshots.Max, id.Events.Length, id.Events.Length + 1, random.Next(id.Events.Length + 1));
-        if (random.OneIn(3))
+        if (_site.Level < FeatureLevel.IdRecords)
+        {
+            await _site.DeleteEventsAsync(await _site.Connect().StartAsync(id.Id), id.Id, to);
+        }
+        else if (random.OneIn(3))
         {
             await DisturbAsync(process => new IdDeleter(process.Journal, id.Id, actor: null).DeleteAsync(to, mayExceed: null, default));
         }

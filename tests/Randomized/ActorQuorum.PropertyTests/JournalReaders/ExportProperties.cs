@@ -103,7 +103,7 @@ internal sealed class ExportProperties(Random random)
     private async Task TrimAsync()
     {
         var actor = await SaveAsync();
-        await actor.DeleteEventsAsync(actor.State.Length - random.Next(2));
+        await _site.DeleteEventsAsync(actor, _id, actor.State.Length - random.Next(2));
     }
 
     private Task<(List<ExportItem> File, bool HasProblems)> ExportAsync(Func<Task>? beforeRequest = null) =>

@@ -133,7 +133,7 @@ internal sealed class ProjectionHealthProperties(Random random, QuorumStore stor
         await store.PutAsync($"akka-projections/{Name}/processes/!", workers);
         if (isDead) await store.PutAsync($"akka-projections/{Name}/running/!", "\n");
         await PassAsync(ProjectionFleet.MaxLagSeconds + 2);
-        await _fleet.CheckProblemAsync(isDead ? "MaxLag" : "version 0.11");
+        await _fleet.CheckProblemAsync(isDead ? "MaxLag" : "too old to register");
         _fleet.Members.ShouldAllBe(member => member.Status.IsLate == isDead && member.Status.Workers <= 4);
         await _fleet.WriteAsync();
         await store.DeleteAsync($"akka-projections/{Name}/running/!");

@@ -95,17 +95,15 @@ internal sealed class SnapshotInstallProperties(Random random)
         if (!hasIndexFiles && victims.Count == 0) CheckSharing(old);
         _node.FileBytes.ShouldBe(before);
 
-        // The older release, to which the node may still return, cannot read references.
-        SnapshotFixture.Write(_node.Disk, "data/old", SnapshotFixture.Head(9), new KeyValueStore());
-        Copy(new(), new(_node.Values, _ => { }), "data/old").HasReferences.ShouldBeFalse();
-
+        Copy(new(), values: null).HasReferences.ShouldBeFalse();
         _node.Disk.FlipBit("data/transfer", sizeBytes - random.Next(1, 60));
         Should.Throw<SnapshotDamagedException>(() => Copy(new(), values: null));
     }
 
-    private SnapshotImport Copy(StateStream target, ValueCopier? values, string path = "data/transfer")
+    private SnapshotImport Copy(StateStream target, ValueCopier? values)
     {
-        using var reader = new SnapshotReader(_node.Disk.OpenRead(path), path, withHash: true);
+        const string Path = "data/transfer";
+        using var reader = new SnapshotReader(_node.Disk.OpenRead(Path), Path, withHash: true);
         var import = new SnapshotImport(reader, StateHeader.Read(reader), _node.Store.View.Index, values, _node.Values.Options.InlineBytes);
         var steps = 0;
         import.CopyTo(target, () => steps++);

@@ -10,6 +10,8 @@ namespace ActorQuorum.PropertyTests.Releases;
 /// <summary>A member's state machine behind types of .NET. This file is also compiled with the libraries of the last release.</summary>
 internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource
 {
+    private const int MinLevelOfAllFormats = 7;
+
     private readonly KeyValueStore _store = new();
     private readonly List<byte> _state = [];
     private int _readBytes;
@@ -49,12 +51,14 @@ internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource
         _ => throw new ArgumentException($"There is no action '{action}'.", nameof(action)),
     };
 
-    /// <summary>A garbled state can name a level that only today's code has.</summary>
+    /// <summary>
+    /// A garbled state can name a level that only today's code has, or a format that only today's code accepts at a low level.
+    /// </summary>
     private static string Open(byte[] state, long maxLevel)
     {
         var opened = new ComparedStore();
         var result = opened.Restore(state);
-        return opened._store.Level > maxLevel ? "refused" : result;
+        return opened._store.Level > maxLevel || opened._store.Level < MinLevelOfAllFormats ? "refused" : result;
     }
 
     private string Raise(int level)
@@ -81,8 +85,10 @@ internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource
         return scan.Finish();
     }
 
+    /// <summary>Returns nothing at the levels at which the last release writes an older format.</summary>
     private string Save()
     {
+        if (_store.Level < FeatureLevel.WriteSessions) return "";
         _state.Clear();
         using var capture = _store.Files.Capture();
         for (var hasMore = true; hasMore;) hasMore = capture.WriteNext(this, 1 << 10);

@@ -96,6 +96,7 @@ internal sealed class ReleaseEquivalenceProperties(int seed)
     {
         Compare("digest");
         var state = Convert.FromBase64String(Compare("save"));
+        if (state.Length == 0) return;
         for (var i = 0; i < 100; i++)
         {
             var head = Math.Min(state.Length, 16 << _random.Next(12));

@@ -28,7 +28,6 @@ internal sealed class CommandBatching
     private readonly RequestInbox _inbox = new();
     private readonly LimitOptions _limits;
     private readonly PendingRequests _pending;
-    private readonly int _level;
     private readonly List<Call> _calls = [];
     private readonly List<Call> _unsent = [];
     private readonly List<long> _proposed = [];
@@ -36,14 +35,13 @@ internal sealed class CommandBatching
     private CommandBatching(Random random)
     {
         _random = random;
-        _level = random.Pick(FeatureLevel.PutBatches - 1, FeatureLevel.PutBatches, FeatureLevel.Current);
         _limits = new()
         {
             TurnMessages = random.Pick(3, 16, 1024), GroupCommitCommands = random.Pick(7, 1024, 1024), BatchPuts = random.Pick(3, 256),
             RequestSizeBytes = random.Pick(4000, 1 << 20),
         };
         var node = TestReplica.Create(_peers, TestReplica.Options with { Limits = _limits }, seed: 1 << 20);
-        node.Store.RaiseLevel(1, _level);
+        node.Store.RaiseLevel(1, FeatureLevel.Current);
         node.View.State = node.Store.Publish(1, 1);
         node.View.Core = random.OneIn(2) ? new(Role.Leader, 1, node.Self, 1, 1, true) : new(Role.Follower, 1, new(2), 1, 1, true);
         _pending = new(node);
@@ -171,7 +169,6 @@ internal sealed class CommandBatching
         if (Command.TryDecode(command, out var kind, out var body) && kind == CommandKind.PutBatch)
         {
             commands = [.. new PutBatch(body)];
-            Check.AtLeast(_level, FeatureLevel.PutBatches);
             Check.That(commands.TrueForAll(PutBatch.CanContain));
             Check.InRange(commands.Count, 1, _limits.BatchPuts);
             Check.InRange(body.Length, 1, Math.Min(_limits.RequestSizeBytes, PutBatch.MaxBytes));

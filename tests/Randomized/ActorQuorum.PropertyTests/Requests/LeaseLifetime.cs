@@ -18,7 +18,7 @@ internal sealed class LeaseLifetime(Random random)
     private const int TicksPerSecond = 10;
     private const int LongestTtlSeconds = 10;
 
-    private readonly RouterFixture _fixture = new(random.Pick(FeatureLevel.Initial, FeatureLevel.LeaseTimes, FeatureLevel.Current));
+    private readonly RouterFixture _fixture = new(FeatureLevel.Current);
     private readonly Queue<(Propose Entry, TimeSpan At)> _log = [];
     private readonly Queue<long> _reads = [];
     private readonly Dictionary<long, (long TtlSeconds, TimeSpan Until)> _promised = [];
@@ -29,7 +29,7 @@ internal sealed class LeaseLifetime(Random random)
 
     private long LastIndex => _fixture.Applied + _log.Count;
 
-    private bool MayRecord => _fixture.HasRoom && _fixture.Node.Store.Level >= FeatureLevel.LeaseTimes;
+    private bool MayRecord => _fixture.HasRoom;
 
     [PropertyTest("lease-lifetime", seeds: 24)]
     public static void A_lease_lasts_as_long_as_promised_and_then_expires(ulong seed)

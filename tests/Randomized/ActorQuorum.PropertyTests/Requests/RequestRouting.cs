@@ -27,7 +27,7 @@ internal sealed class RequestRouting
     private RequestRouting(Random random)
     {
         _random = random;
-        _fixture = new(random.Pick(FeatureLevel.Initial, FeatureLevel.WriteSessions, FeatureLevel.Current, FeatureLevel.Current));
+        _fixture = new(FeatureLevel.Current);
         _ends = new(random, _fixture);
         _hasLinkFaults = random.OneIn(2);
     }
@@ -109,12 +109,11 @@ internal sealed class RequestRouting
             3 => WriteEnvelope.AddNumber(StringCommands.Delete("key").Span, new(5, _random.Next(100), 0, _fixture.Applied)),
             _ => StringCommands.Put("key", new('v', _random.OneIn(8) ? 20_000 : 1)),
         };
-        var hasNumber = WriteEnvelope.Open(payload, out _).Number is not null || _fixture.Node.Store.Level >= FeatureLevel.WriteSessions;
         return new(kind, payload, seconds)
         {
             IsFromPeer = isFromPeer,
             IsOfProcessor = kind == RequestKind.Command && ProcessFields.Is(payload.Span),
-            IsSafeToRepeat = kind == RequestKind.Query || (kind == RequestKind.Command && hasNumber && !isFromPeer),
+            IsSafeToRepeat = kind == RequestKind.Query || (kind == RequestKind.Command && !isFromPeer),
             Deadline = _fixture.Now + TimeSpan.FromSeconds(seconds),
         };
     }

@@ -1,6 +1,7 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
@@ -52,8 +53,9 @@ public sealed class NodeActorTests
     [InlineData(2, 0, false)]
     [InlineData(3, 0, true)]
     [InlineData(3, 1, false)]
-    public void A_hash_request_is_refused_if_the_revision_is_compacted_or_the_auth_version_differs(
-        long revision, int usersAhead, bool isHashed)
+    [InlineData(3, 0, false, FeatureLevel.Previous)]
+    public void A_hash_request_is_refused_if_the_revision_is_compacted_or_the_auth_version_or_level_differs(
+        long revision, int usersAhead, bool isHashed, int level = FeatureLevel.Current)
     {
         var store = _node.Node.Store;
         for (var i = 0; i < 3; i++) store.Apply(1, StringCommands.Put("key", $"{i}"));
@@ -62,7 +64,7 @@ public sealed class NodeActorTests
         _node.Peers.Take();
 
         var users = store.View.Auth.Version + usersAhead;
-        _node.Tell(new FromPeer(NodeFixture.Other, new DigestRequest(7, Index: 1, revision, Compacted: 3, users)));
+        _node.Tell(new FromPeer(NodeFixture.Other, new DigestRequest(7, Index: 1, revision, Compacted: 3, users) { Level = level }));
         _node.Apply(1);
 
         _node.Peers.Sent.ShouldBe(isHashed ? [] : [new DigestReply(7, null)]);

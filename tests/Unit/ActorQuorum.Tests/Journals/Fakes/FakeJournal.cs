@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.StateMachine.Journal;
@@ -44,6 +45,25 @@ internal sealed class FakeJournal(Random random, int level = FeatureLevel.Curren
         Restore(name, backup);
         foreach (var keys in Clusters.Count > 1 ? Keys : [])
             await new JournalGrowth(new(Link(Clusters.Keys), keys) { AcceptsAnyMap = true }).AcceptAsync(name, null, default);
+    }
+
+    /// <summary>Deletes events with today's code, or below level 10 in each cluster without moving the record.</summary>
+    public async Task DeleteEventsAsync(ListActor actor, string id, long to)
+    {
+        if (Level >= FeatureLevel.IdRecords)
+        {
+            await actor.DeleteEventsAsync(to);
+            return;
+        }
+
+        var (view, name) = (await ConnectToAll().Journal.RequireAllAsync(default), KeyName.Of(id));
+        foreach (var part in view.GetChain(name).Reverse())
+        {
+            var step = new DeleteEventsStep(name, CreatedAt: 0, to) { RequiresOwnership = part == view.GetOwner(name) };
+            var deleter = new EventDeleter(
+                part.NonUrgent, part.Keys, (batch, trim) => part.ChangeAsync(step with { Batch = batch, Trim = trim }, default));
+            await deleter.DeleteAsync(name, to, default);
+        }
     }
 
     public PluginProcess Connect(Func<Task>? beforeRequest = null) => new(Keys, keys => new(Link(["first"], beforeRequest), keys));

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Views;
 
@@ -112,6 +113,20 @@ public sealed class AuthStateTests
             using var scan = new DigestScan(fixture.Store.View, fixture.Store.Revision);
             return scan.Finish();
         }
+    }
+
+    [Fact]
+    public void The_first_login_after_an_upgrade_does_not_change_the_hash_that_members_compare()
+    {
+        var fixture = AuthFixture.Enabled();
+        fixture.Store.RaiseLevel(9, FeatureLevel.PrivateTokenKey);
+        var before = fixture.Store.View;
+
+        fixture.MustApply(new AuthChange { Kind = Kind.SetTokenKey, Secret = ByteString.CopyFrom(8) });
+
+        (fixture.State.Version, fixture.State.TokenKey.IsEmpty).ShouldBe((before.Auth.Version, false));
+        using DigestScan leader = new(before, before.Revision), follower = new(fixture.Store.View, before.Revision);
+        follower.Finish().ShouldBe(leader.Finish());
     }
 
     [Fact]
