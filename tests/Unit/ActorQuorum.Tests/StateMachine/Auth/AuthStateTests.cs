@@ -2,7 +2,9 @@ using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Views;
+using Google.Protobuf;
 
 namespace ActorQuorum.Tests.StateMachine.Auth;
 
@@ -122,7 +124,7 @@ public sealed class AuthStateTests
         fixture.Store.RaiseLevel(9, FeatureLevel.PrivateTokenKey);
         var before = fixture.Store.View;
 
-        fixture.MustApply(new AuthChange { Kind = Kind.SetTokenKey, Secret = ByteString.CopyFrom(8) });
+        fixture.MustApply(new AuthChange { Kind = AuthChange.Types.Kind.SetTokenKey, Secret = ByteString.CopyFrom(8) });
 
         (fixture.State.Version, fixture.State.TokenKey.IsEmpty).ShouldBe((before.Auth.Version, false));
         using DigestScan leader = new(before, before.Revision), follower = new(fixture.Store.View, before.Revision);
