@@ -24,11 +24,11 @@ public sealed class ValueFileTests
     }
 
     /// <summary>
-    /// Members that different releases restore must get the same ID exactly if they get the same state. The second backup has
-    /// authentication enabled, so releases below feature level 12 keep its key for tokens, and compute c53611bcd403791e.
+    /// Members that different releases restore must get the same ID exactly if they get the same state. The state includes the
+    /// feature level, so these IDs change with each new level.
     /// </summary>
     [Theory]
-    [InlineData("7681660/backup", "20b14aebe7551484")]
+    [InlineData("7681660/backup", "f2c01cc46dc9524d")]
     [InlineData("0.2.0/backup", "0cc5e4f263df4a2a")]
     public async Task The_ID_of_a_restored_cluster_depends_only_on_its_members_and_its_state(string name, string id)
     {
