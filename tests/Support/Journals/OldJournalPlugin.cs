@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Journal;
+using Google.Protobuf;
 
 namespace ActorQuorum.Tests.Support;
 
@@ -24,6 +25,10 @@ internal static class OldJournalPlugin
         if (shareId is { } id) request.FixedNumber(id);
         return request.Number(records);
     }
+
+    /// <summary>Encodes the value of an index entry from the position of the record's last event within its transaction.</summary>
+    public static ByteString EncodeIndexValue(this Epoch epoch, int lastPosition) =>
+        new PackedWriter().Number(epoch.Start).Number(lastPosition).ToValue();
 
     public static CommandResult Send(FakeJournalCluster cluster, ReadOnlyMemory<byte> command, int level)
     {

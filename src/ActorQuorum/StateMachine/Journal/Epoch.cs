@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Journal;
 
@@ -57,7 +56,4 @@ internal sealed record Epoch(int Number, long Start)
         var position = reader.Number();
         return ToOffset(number, Math.Min(indexEntry.CreateRevision - start, MaxRevisions), position);
     }
-
-    /// <summary>Encodes the value of an index entry from the position of the record's last event within its transaction.</summary>
-    public ByteString EncodeIndexValue(int lastPosition) => new PackedWriter().Number(Start).Number(lastPosition).ToValue();
 }
