@@ -27,6 +27,14 @@ internal sealed class TxnScript(TextInput input, Keyspace keys, TextWriter? prom
         ReadPart("compares:", line => txn.Compare.Add(Comparison.Parse(line, keys)));
         ReadPart("success requests (get, put, del):", line => txn.Success.Add(requests.Parse(line)));
         ReadPart("failure requests (get, put, del):", line => txn.Failure.Add(requests.Parse(line)));
+        if (txn is { Compare: [], Success: [], Failure: [_, ..] })
+        {
+            throw new CommandFailedException(
+                ExitCode.Usage,
+                "the transaction has only failure requests, which never run without a comparison. Each blank line ends a part: "
+                + "remove the extra ones.");
+        }
+
         if (prompts is not null || _hasEnded || input.ReadNonBlankLine() is not { } extra) return txn;
         throw new CommandFailedException(
             ExitCode.Usage,

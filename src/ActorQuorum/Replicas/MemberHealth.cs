@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Replicas;
@@ -13,7 +14,8 @@ internal static class MemberHealth
     /// reject every message.
     /// </summary>
     public static bool Reaches(this Replica replica, MemberId member) =>
-        member == replica.Self || (replica.Peers.GetConnectionStatus(member).IsConnected && replica.GetSupportedLevel(member) is not null);
+        member == replica.Self
+        || (replica.Peers.GetConnectionStatus(member).IsConnected && replica.GetSupportedLevel(member) >= FeatureLevel.Previous);
 
     /// <summary>
     /// Whether a member is reachable, supports the cluster's feature level, and reports no problem that makes it unhealthy or not ready.

@@ -10,9 +10,9 @@ public sealed class UpgradeBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("level raised without a member that cannot be reached",
-            new Edit(Rollout, "supported ?? FeatureLevel.Previous", "supported ?? level")),
+            new Edit(Rollout, "supported ?? 0", "supported ?? level")),
         Bug("level raised without an older member",
-            new Edit(Rollout, "supported ?? FeatureLevel.Previous", "supported is null ? FeatureLevel.Previous : level")),
+            new Edit(Rollout, "supported ?? 0", "supported is null ? 0 : level")),
         Bug("new command logged before the level has risen",
             new Edit(Rollout, "return needed <= Level", "return needed <= _commands.SupportedLevel")),
         Bug("level lost when a snapshot is restored",

@@ -43,10 +43,20 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
         if (context.Now < _nextCheck && problems.Find(ProblemKind.UpgradeUnfinished) is null) return;
         _nextCheck = context.Now + s_period;
         problems.SetOrClear(ProblemKind.ClocksDiffer, DescribeClockSkew(), ClockRemedy);
+        if (_replica.View.Members.FirstOrDefault(member => IsOutdated(member.Id)) is { } outdated)
+        {
+            problems.Set(new(
+                ProblemKind.UpgradeUnfinished, $"{outdated.Name} runs a release that is too old to run beside {_replica.Name}.",
+                "Stop all members, and start them all with the newer release (docs/operate/upgrade.md)."));
+            return;
+        }
+
         problems.SetOrClear(
             ProblemKind.UpgradeUnfinished, DescribeUnfinishedUpgrade(),
             "Finish the upgrade (docs/operate/upgrade.md). The feature level rises when all members run the new release.");
     }
+
+    private bool IsOutdated(MemberId member) => member != _replica.Self && _replica.GetSupportedLevel(member) < FeatureLevel.Previous;
 
     private string? DescribeClockSkew()
     {

@@ -94,10 +94,11 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
         var level = _commands.SupportedLevel;
         foreach (var member in context.MemberIds)
         {
-            // A member that cannot be reached may come back with the previous release.
+            // A member that cannot be reached may come back with the previous release. An even older one is rejected, and must not keep
+            // the others from serving.
             var supported = _replica.GetSupportedLevel(member);
             if (supported < _commands.SupportedLevel && _loggedAsOlder.Add(member)) LogOlder(member, supported.Value);
-            level = Math.Min(level, supported ?? FeatureLevel.Previous);
+            level = Math.Min(level, Math.Max(supported ?? 0, FeatureLevel.Previous));
         }
 
         // Propose each level once per term.
@@ -111,7 +112,7 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
         _warnedInTerm = context.Core.Term;
         _replica.Logger.LogWarning(
             "{Node} serves no clients, because the cluster is at feature level {Level}, below {Needed}. Upgrade the leader {Leader}, "
-            + "or start the members that are down",
+            + "or start the members that are down with the leader's release",
             _replica.Name, Level, FeatureLevel.Previous, _replica.NameOf(context.Core.Leader));
     }
 

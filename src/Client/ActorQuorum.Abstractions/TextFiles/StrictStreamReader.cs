@@ -40,6 +40,9 @@ internal sealed class StrictStreamReader(Stream stream, int maxBytes, bool limit
         if (limitsLines) ((LimitedStream)BaseStream).ResetCount();
         var line = base.ReadLine();
         CheckLine(line);
+
+        // These invisible characters would become part of a password or a value.
+        if (line is ['\uFEFF', ..] or [.., '\u001A']) throw new InvalidTextException(_lineNumber, "a stray byte order mark or Ctrl-Z");
         return line;
     }
 

@@ -9,6 +9,10 @@ namespace ActorQuorum.EndToEnd.Tests.Transactions;
 public sealed class TxnScriptTests
 {
     [Fact]
+    public void Doubled_line_ends_do_not_make_a_transaction_that_does_nothing() =>
+        Should.Throw<CommandFailedException>(() => Read("\r\r\nput a 1\r\r\n")).Message.ShouldContain("only failure requests");
+
+    [Fact]
     public void The_compare_success_and_failure_sections_are_parsed()
     {
         var txn = Read("""

@@ -48,6 +48,12 @@ public sealed class StrictStreamReaderTests : IDisposable
         Should.Throw<InvalidTextException>(() => ReadLines(bytes)).Message.ShouldStartWith(message);
     }
 
+    [Theory]
+    [InlineData("\uFEFF\uFEFFsecret")]
+    [InlineData("secret\u001A")]
+    public void A_line_with_an_invisible_mark_is_rejected(string text) =>
+        Should.Throw<InvalidTextException>(() => ReadLines(Encoding.UTF8.GetBytes(text))).Message.ShouldStartWith("line 1 has a stray");
+
     [Fact]
     public void A_replacement_character_in_UTF_8_is_data() => ReadAll("a\uFFFD"u8.ToArray()).ShouldBe("a\uFFFD");
 

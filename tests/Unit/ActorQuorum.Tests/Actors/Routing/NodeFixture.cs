@@ -39,10 +39,15 @@ internal sealed class NodeFixture
     }
 
     public NodeFixture(ulong seed, MemoryBudget? memory, params string[] processors)
+        : this(FeatureLevel.Current, seed, memory, processors)
+    {
+    }
+
+    public NodeFixture(int level, ulong seed = 0, MemoryBudget? memory = null, params string[] processors)
     {
         var store = new KeyValueStore(processors: new(
             processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
-        store.RaiseLevel(1, FeatureLevel.Current);
+        store.RaiseLevel(1, level);
         var options = TestReplica.Options with
         {
             Election = new() { Timeout = SilenceTimeout },
