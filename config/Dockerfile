@@ -2,7 +2,7 @@
 #
 #   docker build -f config/Dockerfile -t actorquorum .
 
-FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0-aot AS build
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0-aot AS build
 ARG BUILDARCH
 ARG TARGETARCH
 WORKDIR /source
@@ -12,7 +12,7 @@ COPY . .
 RUN dotnet publish src/ActorQuorum.Cli -c Release -a "$TARGETARCH" -p:Standalone=true -o /out \
     -p:Native="$([ "$TARGETARCH" = "$BUILDARCH" ] && echo true)"
 
-FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
+FROM mcr.microsoft.com/dotnet/runtime-deps:11.0
 COPY --from=build /out/aq /usr/local/bin/aq
 COPY --from=build /out/THIRD-PARTY-NOTICES.txt /usr/share/doc/aq/
 

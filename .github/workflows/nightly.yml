@@ -27,7 +27,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       # The proofs with real processes make their own namespaces.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: pwsh build.ps1 prove ${{ matrix.proofs }} "seed=$((GITHUB_RUN_NUMBER * 2003))"

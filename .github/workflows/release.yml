@@ -23,7 +23,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet test ActorQuorum.sln --filter 'Length!=long'
       - run: PATH="$PATH:$CONDA/bin" pwsh build.ps1 release
       - uses: actions/upload-artifact@v6

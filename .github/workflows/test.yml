@@ -27,7 +27,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet test ActorQuorum.sln --filter 'Length!=long'
       - if: runner.os == 'Linux'
         run: pwsh build.ps1 prove coverage fresh "seed=$((GITHUB_RUN_NUMBER * 1009))"
@@ -50,7 +50,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: ./build.ps1 publish ${{ matrix.target }}
       - run: ./artifacts/${{ matrix.runtime }}/aq simulate --seed 1 --duration 5
       - uses: actions/upload-artifact@v6

@@ -51,7 +51,7 @@ Write-Staged toc.yml @(
 )
 
 dotnet build docs/site/Libraries.csproj -c Release
-Copy-Item docs/site/bin/Release/net10.0 "$stage/libraries" -Recurse
+Copy-Item docs/site/bin/Release/net11.0 "$stage/libraries" -Recurse
 dotnet tool restore
 dotnet docfx "$stage/docfx.json" --warningsAsErrors
 Write-Output 'To read it, run: dotnet docfx serve artifacts/site'

@@ -7,7 +7,7 @@ $PSNativeCommandUseErrorActionPreference = $true
 Set-Location "$PSScriptRoot/../.."
 if (-not $IsLinux) { throw 'Make a release on Linux, because its tool package has a native aq for Linux.' }
 
-# The glibc of RHEL 8, which .NET 10 supports. A native program needs the glibc that it was linked against, or a newer one.
+# The glibc of RHEL 8. A native program needs the glibc that it was linked against, or a newer one.
 $glibc = '2.28'
 $tool = 'src/ActorQuorum.Cli'
 $version = dotnet msbuild $tool -getProperty:Version

@@ -35,5 +35,5 @@ function Get-PlatformBuild([string] $Name, [string] $Folder) {
 # Returns the assemblies of `dotnet test ActorQuorum.sln`.
 function Get-DefaultSuite {
     Get-Item tests/*/*.Tests | Where-Object Name -NotMatch 'Formats|EndToEnd|Mutants|Browser' |
-        ForEach-Object { "tests/$($_.Parent.Name)/$($_.Name)/bin/Debug/net10.0/$($_.Name).dll" }
+        ForEach-Object { "tests/$($_.Parent.Name)/$($_.Name)/bin/Debug/net11.0/$($_.Name).dll" }
 }

@@ -4,8 +4,8 @@ Set-Location "$PSScriptRoot/../.."
 
 . "$PSScriptRoot/prove-platforms.ps1"
 
-$aq = 'src/ActorQuorum.Cli/bin/Debug/net10.0/aq.dll'
-$searches = 'tests/Randomized/ActorQuorum.PropertyTests/bin/Debug/net10.0/ActorQuorum.PropertyTests.dll'
+$aq = 'src/ActorQuorum.Cli/bin/Debug/net11.0/aq.dll'
+$searches = 'tests/Randomized/ActorQuorum.PropertyTests/bin/Debug/net11.0/ActorQuorum.PropertyTests.dll'
 $now = [DateTimeOffset]::UtcNow.ToUnixTimeSeconds()
 $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
@@ -61,8 +61,8 @@ $proofs = [ordered]@{
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', (Get-Seeds 1500), '--duration', 20), $seeds
     fuzz     = ('run', '--no-build', '--project', 'tests/Randomized/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
     akka     = ($chaos, 'long', "$runs/akka", 1, 2, 8), '^(faults|members downed and ended|violations): .*'
-    bank     = ($chaos, 'bank', "$runs/bank", 1, 8, 'samples/Bank/bin/Debug/net10.0/Bank.dll'), '^(faults|transfers \w+|money .*): .*'
-    growth   = ($chaos, 'bank', "$runs/growth", $firstSeed, 6, 'samples/Bank/bin/Debug/net10.0/Bank.dll', $aq),
+    bank     = ($chaos, 'bank', "$runs/bank", 1, 8, 'samples/Bank/bin/Debug/net11.0/Bank.dll'), '^(faults|transfers \w+|money .*): .*'
+    growth   = ($chaos, 'bank', "$runs/growth", $firstSeed, 6, 'samples/Bank/bin/Debug/net11.0/Bank.dll', $aq),
         '^(faults|transfers \w+|money .*|journal): .*'
     pressure = ($chaos, 'pressure', "$runs/pressure", $firstSeed, $seedCount, $minutes, $pressed), '^(seeds|failed|gets|deletes): .*'
     power    = ($chaos, 'power', "$runs/power", $firstSeed, ($options['cuts'] ?? 200), $pressed), '^(cuts|failed|skipped): .*'

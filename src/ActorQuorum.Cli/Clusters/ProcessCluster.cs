@@ -6,6 +6,7 @@ using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Cli.Clusters;
 
@@ -105,11 +106,11 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
 
         foreach (var child in children)
             child.RequestStop();
-        if (await Task.WhenAny(allExited, Task.Delay(StopTimeout)) == allExited)
+        if (await allExited.EndsWithinAsync(StopTimeout))
             return;
         foreach (var child in children)
             child.Kill();
-        await Task.WhenAny(allExited, Task.Delay(StopTimeout));
+        await allExited.EndsWithinAsync(StopTimeout);
     }
 
     /// <summary>Completes when all nodes have exited, including any that were restarted while waiting.</summary>

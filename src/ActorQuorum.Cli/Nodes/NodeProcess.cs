@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Replicas;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server;
 using Microsoft.Extensions.Logging;
 
@@ -66,7 +67,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         if (!_node.Replayed.IsCompleted)
         {
             var ended = Task.WhenAny(_node.Replayed, stopRequested);
-            while (await Task.WhenAny(ended, Task.Delay(ProgressPeriod)) != ended)
+            while (!await ended.EndsWithinAsync(ProgressPeriod))
                 if (_node.Status.GetProblem() is { } progress)
                     service.ReportProgress(progress);
             if (stopRequested.IsCompleted || Completion.IsCompleted) return false;
@@ -141,14 +142,14 @@ internal sealed class NodeProcess : IAsyncDisposable
     private async Task<bool> TryStopAsync(Task requestedAgain)
     {
         var stopped = Task.WhenAll(_server.StopAsync(), _node.StopAsync());
-        await Task.WhenAny(stopped, requestedAgain, Task.Delay(ScriptNoticeDelay));
+        await Task.WhenAny(stopped, requestedAgain).EndsWithinAsync(ScriptNoticeDelay);
         if (!_node.ScriptsEnded.IsCompleted)
         {
             _logger.LogInformation("waiting for a role script");
             await Task.WhenAny(_node.ScriptsEnded, requestedAgain);
         }
 
-        await Task.WhenAny(stopped, requestedAgain, Task.Delay(StopTimeout));
+        await Task.WhenAny(stopped, requestedAgain).EndsWithinAsync(StopTimeout);
         if (!stopped.IsCompleted)
             return false;
         await stopped;

@@ -2,6 +2,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Configuration;
 using ActorQuorum.RoleScripting;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Voting;
 using Microsoft.Extensions.Logging;
 using Serilog.Extensions.Logging;
@@ -86,12 +87,11 @@ internal sealed class VotingProcess
     /// </summary>
     private async Task WaitForStopAsync(Task stopTask, Task requestedAgain)
     {
-        if (await Task.WhenAny(stopTask, requestedAgain, Task.Delay(StopTimeout)) == stopTask
-            || requestedAgain.IsCompleted || _node.ScriptsEnded.IsCompleted)
-            return;
+        var ended = Task.WhenAny(stopTask, requestedAgain);
+        if (await ended.EndsWithinAsync(StopTimeout) || _node.ScriptsEnded.IsCompleted) return;
         _logger.LogInformation("{Node} is waiting for its script. Press Ctrl-C to stop waiting", _node.Status.Name);
         await Task.WhenAny(_node.ScriptsEnded, requestedAgain);
-        await Task.WhenAny(stopTask, requestedAgain, Task.Delay(StopTimeout));
+        await ended.EndsWithinAsync(StopTimeout);
     }
 
     private async Task<int> PrintStopReasonAsync()

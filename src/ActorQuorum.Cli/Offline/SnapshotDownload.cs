@@ -25,7 +25,7 @@ internal static class SnapshotDownload
             throw new CommandFailedException(ExitCode.Usage, "a snapshot is binary, so redirect the output to a file or a program.");
         using var output = new SnapshotOutput();
         await sources.DownloadFromBestAsync(PrintFromAsync);
-        await Console.Error.WriteLineAsync($"Wrote {output.SizeBytes} bytes, and verified their hash.");
+        await Console.Error.WriteLineAsync($"Wrote {output.SizeBytes} bytes, and verified their hash.", CancellationToken.None);
 
         async Task<bool> PrintFromAsync(Endpoint endpoint, SnapshotRequest request)
         {

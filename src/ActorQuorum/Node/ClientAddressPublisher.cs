@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Node;
 
@@ -16,7 +17,7 @@ internal static class ClientAddressPublisher
     public static async Task RunAsync(IMembershipNode node, NodeOptions options, Func<ReplicaView> getView, Task nodeStopped)
     {
         var address = options.Members.Single(member => member.Name == options.Name).ClientAddress;
-        while (await Task.WhenAny(nodeStopped, Task.Delay(s_interval)).ConfigureAwait(false) != nodeStopped)
+        while (!await nodeStopped.EndsWithinAsync(s_interval).ConfigureAwait(false))
         {
             var view = getView();
             var status = view.Status;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Node;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Listening;
 
@@ -57,7 +58,7 @@ internal sealed class ServerShutdown(IQuorumNode node, PortListener clients, Por
     private async Task StopCoreAsync()
     {
         var closing = CloseAsync();
-        await Task.WhenAny(closing, Task.Delay(CallDrain.SendTime));
+        await closing.EndsWithinAsync(CallDrain.SendTime);
         _abort.SetResult();
         await closing;
 

@@ -11,7 +11,7 @@ public sealed class NoticeTests
         var names = File.ReadLines(Path.Combine(tool, "THIRD-PARTY-NOTICES.txt")).Skip(2).TakeWhile(line => line.Length > 0)
             .Select(line => line.Split(' ')[0]).ToList();
         var configuration = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
-        var libraries = JsonNode.Parse(File.ReadAllText(Path.Combine(tool, "bin", configuration, "net10.0", "aq.deps.json")))!["libraries"];
+        var libraries = JsonNode.Parse(File.ReadAllText(Path.Combine(tool, "bin", configuration, "net11.0", "aq.deps.json")))!["libraries"];
 
         var named = libraries!.AsObject().Where(library => (string?)library.Value!["type"] == "package")
             .Select(package => names.Find(name => package.Key.StartsWith(name, StringComparison.Ordinal)) ?? package.Key);

@@ -1,3 +1,4 @@
+using ActorQuorum.Scheduling;
 using System.Diagnostics;
 using System.Globalization;
 
@@ -47,7 +48,7 @@ internal sealed class WorkerProcess(string program) : IDisposable
         var clock = Stopwatch.StartNew();
         await _process.StandardInput.WriteLineAsync($"{string.Join(',', mutations)} {search.Name}");
         var reading = ReadAsync(_process);
-        if (await Task.WhenAny(reading, Task.Delay(limit)) == reading && (await reading)?.Split('\t', 3) is [_, var touched, var failure])
+        if (await reading.EndsWithinAsync(limit) && (await reading)?.Split('\t', 3) is [_, var touched, var failure])
         {
             var numbers = Array.ConvertAll(touched.Split(' ', StringSplitOptions.RemoveEmptyEntries), int.Parse);
             return new(failure.Length == 0 ? null : failure, numbers, clock.Elapsed);

@@ -55,13 +55,17 @@ internal sealed record Release(string Commit, int Level)
         {
             await ExtractAsync(source.FullName);
 
+            // The release may name an SDK and a runtime that are no longer installed.
+            File.Delete(Path.Combine(source.FullName, "global.json"));
+
             // A security advisory about one of its packages must not keep an old release from building. Only the
             // program is needed, so the build skips analyzers, documentation and symbols.
             var unfinished = $"{output}.{source.Name}";
             await RunAsync(
                 $"Commit {Commit} cannot be built.",
                 "dotnet", "build", Path.Combine(source.FullName, project), "-c", "Release", "-o", unfinished,
-                "-nodeReuse:false", "-m:1", "-p:RunAnalyzers=false", "-p:NuGetAudit=false", "-p:TreatWarningsAsErrors=false",
+                "-p:RollForward=Major", "-nodeReuse:false", "-m:1",
+                "-p:RunAnalyzers=false", "-p:NuGetAudit=false", "-p:TreatWarningsAsErrors=false",
                 "-p:EnforceCodeStyleInBuild=false", "-p:GenerateDocumentationFile=false", "-p:ProduceReferenceAssembly=false",
                 "-p:DebugType=none", "-p:DebugSymbols=false", "-p:EmbedAllSources=false", "-p:EmbedUntrackedSources=false");
 

@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Simulations;
 using ActorQuorum.Platform.LocalFiles;
+using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Voting;
 using Spectre.Console;
@@ -199,7 +200,7 @@ internal static class SimulateCommand
             .StartAsync(async progress =>
             {
                 var bar = progress.AddTask("seeds", maxValue: range.Count);
-                while (await Task.WhenAny(running, Task.Delay(RedrawInterval)) != running) Update(bar);
+                while (!await running.EndsWithinAsync(RedrawInterval)) Update(bar);
                 Update(bar);
                 await running;
             });

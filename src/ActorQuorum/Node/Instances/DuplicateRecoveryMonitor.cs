@@ -1,6 +1,7 @@
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Joining;
 using ActorQuorum.Replicas;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Node.Instances;
 
@@ -23,7 +24,7 @@ internal static class DuplicateRecoveryMonitor
     /// <summary>Runs until all former members are members again, the window has passed, or the node stops.</summary>
     public static async Task RunAsync(Replica replica, IReadOnlyList<MemberInfo> former, Task nodeStopped)
     {
-        while (await Task.WhenAny(nodeStopped, Task.Delay(s_period)).ConfigureAwait(false) != nodeStopped)
+        while (!await nodeStopped.EndsWithinAsync(s_period).ConfigureAwait(false))
         {
             string[] addresses =
                 [.. former.ExceptBy(replica.View.Members.Select(member => member.Id), old => old.Id).Select(old => old.ClientAddress)];

@@ -4,6 +4,7 @@ using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
+using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Stores;
 
@@ -129,7 +130,7 @@ internal sealed partial class RaftInstance
             while (Status.Role == Role.Leader && !deadline.IsCompleted && !Completion.IsCompleted)
             {
                 Actors.HandOver(successor);
-                await Task.WhenAny(handedOver.Task, Completion, deadline, Task.Delay(s_handOverPeriod, _services.Time))
+                await Task.WhenAny(handedOver.Task, Completion, deadline).EndsWithinAsync(s_handOverPeriod, _services.Time)
                     .ConfigureAwait(false);
             }
 

@@ -59,7 +59,7 @@ internal static class VersionSort
         }
     }
 
-    private static void RankAll(Span<KeyVersion> versions, Span<Rank> ranks, bool isDescending)
+    private static void RankAll(ReadOnlySpan<KeyVersion> versions, Span<Rank> ranks, bool isDescending)
     {
         var longest = 0;
         foreach (var version in versions) longest = Math.Max(longest, version.ValueLength);

@@ -74,7 +74,7 @@ internal static class Scheduler
     public static bool TryWait(Task task, TimeSpan timeout)
     {
         if (Context is not { } context) return Task.WaitAny([task], timeout) == 0;
-        context.Block(Task.WhenAny(task, Task.Delay(timeout, context.Time)));
+        context.Block(task.EndsWithinAsync(timeout, context.Time));
         return task.IsCompleted;
     }
 

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.Configuration;
 using ActorQuorum.GenericHost;
 using ActorQuorum.Node;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Debug.Wire;
 using ActorQuorum.Server.Etcd.Wire;
@@ -188,7 +189,7 @@ internal sealed class HostedApi : IDisposable
             var wait = new DrainWait(
                 _services.GetRequiredService<IQuorumNode>(), CallDrain.Timeout, TimeProvider.System, CancellationToken.None);
             calls.EndLongCalls();
-            if (!await calls.WaitAsync(wait, _stopped.Task)) await Task.WhenAny(_stopped.Task, Task.Delay(CallDrain.SendTime));
+            if (!await calls.WaitAsync(wait, _stopped.Task)) await _stopped.Task.EndsWithinAsync(CallDrain.SendTime);
         }
 
         await _abort.CancelAsync();

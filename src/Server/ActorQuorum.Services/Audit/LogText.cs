@@ -107,7 +107,7 @@ internal static class LogText
             }
             else
             {
-                text.Append(character.Value is '"' or '\\' ? "\\" : "").Append(character.ToString());
+                text.Append(character.Value is '"' or '\\' ? "\\" : "").Append(character);
             }
 
             rest = rest[length..];

@@ -23,7 +23,7 @@ internal static class ObjectFields
     public static bool IsScalar(Type type) => type.IsPrimitive || type.IsEnum || type == typeof(string);
 
     /// <summary>
-    /// Whether a value can be inspected. From .NET 11 on, a suspended async method can be an object for which <c>GetType</c> throws.
+    /// Whether a value can be inspected. A suspended async method can be an object for which <c>GetType</c> throws.
     /// </summary>
     private static bool CanInspect(object? value)
     {

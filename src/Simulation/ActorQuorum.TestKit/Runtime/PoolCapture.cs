@@ -139,8 +139,7 @@ internal sealed class PoolCapture
             _ = PrivateMembers.GetMethod<Action<ExecutionContext, ContextCallback, object>>(
                 typeof(ExecutionContext), null, PoolGuest.NestedRun);
 
-            // The method's name in .NET 11 and in .NET 10.
-            RunTask = PrivateMembers.GetMethod<Action<Task, Thread?>>(typeof(Task), null, "ExecuteDirectly", "ExecuteFromThreadPool");
+            RunTask = PrivateMembers.GetMethod<Action<Task, Thread?>>(typeof(Task), null, "ExecuteDirectly");
         }
 
         public FieldInfo Current { get; }

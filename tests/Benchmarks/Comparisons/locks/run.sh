@@ -13,7 +13,7 @@ aq=$1
 shift
 
 build=(dotnet build "$here" -c Release --verbosity quiet)
-program=$here/bin/Release/net10.0/ActorQuorum.LockBenchmark
+program=$here/bin/Release/net11.0/ActorQuorum.LockBenchmark
 if [ -n "${CHECKOUT:-}" ]; then
   checkout=$(realpath -e "$CHECKOUT")
   build+=("-p:Checkout=$checkout" --artifacts-path "$checkout/artifacts/locks")

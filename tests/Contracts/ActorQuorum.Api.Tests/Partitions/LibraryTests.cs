@@ -1,6 +1,5 @@
 using System.IO.Pipelines;
 using System.Net;
-using System.Net.Http.Json;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
 using ActorQuorum.TestKit.Searches;

@@ -60,7 +60,7 @@ public sealed class ProgramTests : global::Akka.TestKit.Xunit2.TestKit
 
         using var timeout = new CancellationTokenSource(s_second, program.Time);
         var cancelled = Task.Delay(Timeout.InfiniteTimeSpan, program.Time, timeout.Token);
-        (await Task.WhenAny(cancelled, Task.Delay(1.1 * s_second, program.Time))).ShouldBe(cancelled);
+        await Task.WhenAny(cancelled).WaitAsync(1.1 * s_second, program.Time);
 
         using var semaphore = new SemaphoreSlim(0);
         using var timer = program.Time.CreateTimer(_ => semaphore.Release(), null, s_second, Timeout.InfiniteTimeSpan);

@@ -21,7 +21,7 @@ internal sealed class ReleaseBuild(string checkout) : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_folder, "Application.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk.Web">
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <Nullable>enable</Nullable>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <InvariantGlobalization>true</InvariantGlobalization>
@@ -44,5 +44,5 @@ internal sealed class ReleaseBuild(string checkout) : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    private string GetOutput(string project) => Path.Combine(checkout, project, "bin", "Release", "net10.0");
+    private string GetOutput(string project) => Path.Combine(checkout, project, "bin", "Release", "net11.0");
 }

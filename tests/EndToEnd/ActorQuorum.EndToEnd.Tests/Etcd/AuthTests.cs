@@ -125,7 +125,7 @@ public sealed partial class AuthTests : IAsyncLifetime, IAsyncDisposable
 
     private string OurAddress => _ours.Nodes[0].ClientAddress;
 
-    private static string ParseToken(string body) => JsonDocument.Parse(body).RootElement.GetProperty("token").GetString()!;
+    private static string ParseToken(string body) => JsonElement.Parse(body).GetProperty("token").GetString()!;
 
     private async Task CompareAsync(string path, string body, string user = Anonymous)
     {

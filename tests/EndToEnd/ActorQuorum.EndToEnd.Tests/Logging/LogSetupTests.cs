@@ -30,7 +30,7 @@ public sealed class LogSetupTests : IDisposable
             loggers.CreateLogger("ActorQuorum.Server").LogError(new IOException("gone"), "A call failed\nbadly");
         });
         lines.Length.ShouldBe(2);
-        var role = JsonDocument.Parse(lines[0]).RootElement;
+        var role = JsonElement.Parse(lines[0]);
         role.GetProperty("Level").GetString().ShouldBe("Information");
         role.GetProperty("RenderedMessage").GetString()!.ShouldContain("term 7");
         role.GetProperty("Timestamp").GetDateTimeOffset().ShouldBeGreaterThan(DateTimeOffset.UnixEpoch);
@@ -40,7 +40,7 @@ public sealed class LogSetupTests : IDisposable
         properties.GetProperty("Node").GetString().ShouldBe("n1");
         properties.GetProperty("SourceContext").GetString().ShouldBe("ActorQuorum.Election");
 
-        var error = JsonDocument.Parse(lines[1]).RootElement;
+        var error = JsonElement.Parse(lines[1]);
         error.GetProperty("Exception").GetString()!.ShouldContain("gone");
         error.GetProperty("Properties").GetProperty("Node").GetString().ShouldBe("n1", "each line includes the node name");
     }

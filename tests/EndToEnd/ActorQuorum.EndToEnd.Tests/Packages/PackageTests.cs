@@ -25,7 +25,7 @@ public sealed class PackageTests : IDisposable
         await File.WriteAllTextAsync(In(Directory.CreateDirectory(shop).FullName, "shop.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
-                <OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><NuGetAudit>false</NuGetAudit>
+                <OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><NuGetAudit>false</NuGetAudit>
                 <ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable><RunAnalyzers>false</RunAnalyzers>
               </PropertyGroup>
               <ItemGroup><PackageReference Include="ActorQuorum" Version="{_version}" /></ItemGroup>

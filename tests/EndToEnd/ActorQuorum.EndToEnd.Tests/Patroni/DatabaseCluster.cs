@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Patroni;

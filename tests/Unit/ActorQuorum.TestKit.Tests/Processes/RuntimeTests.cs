@@ -12,10 +12,6 @@ public sealed class RuntimeTests
             .Message.ShouldContain($".NET {Environment.Version}, which lacks Task.renamed");
 
     [Fact]
-    public void The_tests_run_on_the_runtime_that_was_asked_for() =>
-        Environment.Version.Major.ShouldBeGreaterThanOrEqualTo(Environment.GetEnvironmentVariable("EXPECTS_DOTNET_11") is null ? 10 : 11);
-
-    [Fact]
     public void A_wait_without_an_event_is_interrupted_with_its_line()
     {
         var cluster = new SimulatedCluster(nodes: 1, seed: 1);

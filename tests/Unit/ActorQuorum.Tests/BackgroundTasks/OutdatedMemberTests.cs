@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;

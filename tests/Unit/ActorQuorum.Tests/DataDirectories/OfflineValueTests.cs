@@ -41,7 +41,7 @@ public sealed class OfflineValueTests
             var stored = node.Read();
             stored.Snapshot.View.Index.All().ShouldAllBe(slot => slot.Newest.Reference != null);
             stored.Durable.Entries.ShouldAllBe(entry => entry.Payload.IsEmpty);
-            _disk.FilesUnder(s_values).Any().ShouldBe(hasValueFiles);
+            (_disk.FilesUnder(s_values).Count > 0).ShouldBe(hasValueFiles);
             node.MakeSolo(stored, () => 2, () => 3, DateTimeOffset.UnixEpoch);
         }
 

@@ -9,7 +9,7 @@ cp hocon-1 config/n1.conf
 cat hocon-2 >>config/cluster.conf
 steady_leader config/cluster.conf
 mkdir -p src/ActorQuorum.Cli/bin/Release
-ln -s "$(binaries)" src/ActorQuorum.Cli/bin/Release/net10.0
+ln -s "$(binaries)" src/ActorQuorum.Cli/bin/Release/net11.0
 replace '.conf &' .conf
 for name in n1 n2 n3; do take $name.conf run; spawn $name "$(current_step)"; done
 run 'aq put'
