@@ -24,6 +24,10 @@ internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int
     private const int MaxFirstBytes = 256;
 
     private readonly Task<ReadOnlyMemory<byte>> _firstRead = ReadFirstAsync(inner);
+
+    /// <summary>Completes when the preface is written, with the rejection or with null.</summary>
+    private readonly TaskCompletionSource<IOException?> _rejection = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     private int _replayedBytes;
     private bool _isReplayed;
     private bool _hasWritten;
@@ -68,6 +72,7 @@ internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int
 
     protected override void Dispose(bool disposing)
     {
+        _rejection.TrySetResult(null);
         if (disposing) inner.Dispose();
         base.Dispose(disposing);
     }
@@ -88,6 +93,8 @@ internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int
 
     private async ValueTask<int> ReplayAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
+        // .NET reads while it writes the preface, and reports the read's error if both fail, so the read must fail with the rejection too.
+        if (await _rejection.Task.WaitAsync(cancellationToken).ConfigureAwait(false) is { } rejection) throw rejection;
         var rest = (await _firstRead.WaitAsync(cancellationToken).ConfigureAwait(false))[_replayedBytes..];
         var count = Math.Min(rest.Length, buffer.Length);
         rest[..count].CopyTo(buffer);
@@ -99,21 +106,26 @@ internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int
     private async ValueTask WritePrefaceAsync(ReadOnlyMemory<byte> preface, CancellationToken cancellationToken)
     {
         _hasWritten = true;
-        ReadOnlyMemory<byte> response;
+        var rejection = await FindRejectionAsync(preface, cancellationToken).ConfigureAwait(false);
+        _rejection.TrySetResult(rejection);
+        if (rejection is not null) throw rejection;
+    }
+
+    private async Task<IOException?> FindRejectionAsync(ReadOnlyMemory<byte> preface, CancellationToken cancellationToken)
+    {
         try
         {
             await inner.WriteAsync(preface, cancellationToken).ConfigureAwait(false);
-            response = await _firstRead.WaitAsync(maxWait, cancellationToken).ConfigureAwait(false);
+            var response = await _firstRead.WaitAsync(maxWait, cancellationToken).ConfigureAwait(false);
+            return IsAccepted(response.Span) ? null : createRejection(null);
         }
         catch (TimeoutException)
         {
-            return;
+            return null;
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            throw createRejection(e);
+            return createRejection(e);
         }
-
-        if (!IsAccepted(response.Span)) throw createRejection(null);
     }
 }
