@@ -32,9 +32,20 @@ internal sealed class CertificateRules(
         (commonNames.Count == 0 && hostNames.Count == 0) || HasAllowedName(certificate) || HasAllowedHost(certificate);
 
     /// <summary>Returns the reason for rejection if a certificate of the chain is revoked, or null.</summary>
-    public string? CheckRevocation(ChainLink[] chain) => Array.Find(chain, link => revoked.Any(file => file.Contains(link))) is { } listed
-        ? $"its certificate is revoked: {section}.revocation-list has the serial number {Convert.ToHexString(listed.SerialBytes)}"
-        : null;
+    public string? CheckRevocation(ChainLink[] chain)
+    {
+        foreach (var lists in revoked)
+        {
+            if (Array.Find(chain, lists.Contains) is not { } listed) continue;
+            var serial = Convert.ToHexString(listed.SerialBytes);
+            return lists.IsEarlier
+                ? $"its certificate is revoked: an earlier {section}.revocation-list had the serial number {serial}, and a revocation is "
+                    + "permanent. Issue a new certificate"
+                : $"its certificate is revoked: {section}.revocation-list has the serial number {serial}";
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Whether the subject has a common name and all of its common names are allowed. All must be, because any one of them may be taken as

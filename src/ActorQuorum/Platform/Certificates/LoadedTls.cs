@@ -31,13 +31,13 @@ internal sealed class LoadedTls
         Authorities = authorities;
         X509Certificate2[] signers = [.. authorities, .. certificate.IntermediateCertificates];
         var foreignIssuer = lists?.FindForeignIssuer(signers);
-        var dropped = lists?.FindDropped(saved is null ? previous?.RevocationLists ?? [] : [saved], signers);
-        RevocationLists = [.. new[] { lists, dropped }.OfType<RevokedCertificates>()];
+        var earlier = lists?.KeepEarlier((previous?.RevocationLists ?? []).Append(saved).OfType<RevokedCertificates>(), signers);
+        RevocationLists = [.. new[] { lists, earlier }.OfType<RevokedCertificates>()];
 
         Rules = new(settings.Section, RevocationLists, settings.CommonNames, settings.HostNames);
         _requiresOwnNameAllowed = previous is { _requiresOwnNameAllowed: true } || Rules.IsAllowed(certificate.TargetCertificate);
         Expirations = [.. ListExpirations()];
-        Faults = [.. FindFaults(foreignIssuer, lists?.FindDeltaWithoutBase(signers), dropped?.FindTrustedIssuer(signers))];
+        Faults = [.. FindFaults(foreignIssuer, lists?.FindDeltaWithoutBase(signers), lists?.FindOutdatedIssuer(earlier!, signers))];
     }
 
     public SslStreamCertificateContext Certificate { get; }
@@ -46,10 +46,7 @@ internal sealed class LoadedTls
 
     public HandshakeRules Handshake => _settings.Handshake;
 
-    /// <summary>
-    /// The CRLs in the file, plus earlier CRLs that the file no longer covers, so that deploying a wrong file does not readmit a revoked
-    /// certificate.
-    /// </summary>
+    /// <summary>The CRLs in the file, plus the earlier CRLs that revoke further certificates, because a revocation is permanent.</summary>
     public IReadOnlyList<RevokedCertificates> RevocationLists { get; }
 
     public CertificateRules Rules { get; }
@@ -89,9 +86,9 @@ internal sealed class LoadedTls
 
     /// <summary>
     /// Lists the faults. Each argument names the issuer of a problematic CRL, or is null: a CRL from an untrusted CA, a delta CRL without
-    /// its base, and a CRL that is enforced but no longer in the file.
+    /// its base, and a CRL that is newer than the file.
     /// </summary>
-    private IEnumerable<TlsFault> FindFaults(string? foreignIssuer, string? deltaIssuer, string? droppedIssuer)
+    private IEnumerable<TlsFault> FindFaults(string? foreignIssuer, string? deltaIssuer, string? outdatedIssuer)
     {
         var file = _settings.Certificate;
         if (foreignIssuer is not null && _settings is { RevocationList: { } list, Authority: { } authority })
@@ -109,13 +106,12 @@ internal sealed class LoadedTls
                 + "Only nodes that had already loaded the base CRL still enforce it.",
                 $"Add that CA's newest complete CRL to {delta.Path}.");
         }
-        else if (droppedIssuer is not null && _settings.RevocationList is { } incomplete)
+        else if (outdatedIssuer is not null && _settings.RevocationList is { } incomplete)
         {
             yield return new(
-                $"{incomplete.Name} no longer has the newest CRL from \"{droppedIssuer}\". "
+                $"{incomplete.Name} no longer has the newest CRL from \"{outdatedIssuer}\". "
                 + "Only nodes that had already loaded that CRL still enforce it.",
-                $"Put the newest CRLs of all CAs into {incomplete.Path}, including every partition. "
-                + "To readmit a certificate, issue a new complete CRL.");
+                $"Put the newest CRLs of all CAs into {incomplete.Path}, including every partition.");
         }
 
         if (!Handshake.SupportsKeyOf(Certificate.TargetCertificate))

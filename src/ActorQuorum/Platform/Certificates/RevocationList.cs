@@ -6,8 +6,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace ActorQuorum.Platform.Certificates;
 
 /// <summary>
-/// Parses one certificate revocation list (CRL, RFC 5280 §5.1): the certificates that it revokes, and its scope.
-/// <see cref="RevokedCertificates"/> uses it to check certificates, and to decide whether a reloaded CRL replaces an earlier one.
+/// Parses one certificate revocation list (CRL, RFC 5280 §5.1): the certificates that it revokes, and for a delta CRL the base CRL that it
+/// needs.
 /// </summary>
 internal sealed class RevocationList
 {
@@ -16,11 +16,7 @@ internal sealed class RevocationList
     private const string DistributionPointId = "2.5.29.28";
     private const string CertificateIssuerId = "2.5.29.29";
 
-    /// <summary>Issuer's alternative name, reason code, invalidity date and authority key identifier.</summary>
-    private static readonly string[] s_ignorableExtensionIds = ["2.5.29.18", "2.5.29.21", "2.5.29.24", "2.5.29.35"];
-
     private static readonly Asn1Tag s_extensionsTag = new(TagClass.ContextSpecific, 0, isConstructed: true);
-    private static readonly Asn1Tag s_indirectTag = new(TagClass.ContextSpecific, 4);
     private static readonly Asn1Tag s_directoryNameTag = new(TagClass.ContextSpecific, 4, isConstructed: true);
 
     private static readonly HashAlgorithmName[] s_hashes = [HashAlgorithmName.SHA256, HashAlgorithmName.SHA384, HashAlgorithmName.SHA512];
@@ -35,7 +31,7 @@ internal sealed class RevocationList
     private readonly HashSet<Entry> _entries = [];
     private readonly ReadOnlyMemory<byte> _signedBytes;
     private readonly string _algorithm;
-    private readonly DateTimeOffset _issuedAt;
+    private readonly byte[] _signature;
 
     /// <summary>The issuing distribution point (§5.2.5), which limits the CRL to one partition. Otherwise empty.</summary>
     private byte[] _partition = [];
@@ -45,9 +41,6 @@ internal sealed class RevocationList
 
     /// <summary>The number of a delta CRL's base CRL. Otherwise null.</summary>
     private BigInteger? _baseNumber;
-
-    private bool _isIndirect;
-    private bool _hasUnknownExtension;
 
     /// <exception cref="AsnContentException">The bytes are not a CRL.</exception>
     public RevocationList(ReadOnlyMemory<byte> encoded)
@@ -59,12 +52,12 @@ internal sealed class RevocationList
 
         // The outer and the inner sequence both name the signature algorithm. The inner one may begin with a version.
         _algorithm = signed.ReadSequence().ReadObjectIdentifier();
-        Signature = signed.ReadBitString(out _);
+        _signature = signed.ReadBitString(out _);
         if (list.PeekTag() == Asn1Tag.Integer) list.ReadEncodedValue();
         list.ReadSequence();
         Issuer = ReadName(list);
         if (!IsTime(list.PeekTag())) throw new AsnContentException();
-        _issuedAt = list.PeekTag() == Asn1Tag.UtcTime ? list.ReadUtcTime() : list.ReadGeneralizedTime();
+        IssuedAt = list.PeekTag() == Asn1Tag.UtcTime ? list.ReadUtcTime() : list.ReadGeneralizedTime();
 
         // Skip the optional nextUpdate time.
         while (list.HasData && IsTime(list.PeekTag())) list.ReadEncodedValue();
@@ -76,12 +69,10 @@ internal sealed class RevocationList
 
     public string Issuer { get; }
 
-    public byte[] Signature { get; }
+    public DateTimeOffset IssuedAt { get; }
 
     /// <summary>Whether the CRL lists only the changes since a base CRL (§5.2.4).</summary>
     public bool IsDelta => _baseNumber is not null;
-
-    public bool IsEmpty => _entries.Count == 0;
 
     /// <summary>
     /// Whether this CRL revokes a certificate. An entry either names the certificate's CA itself (in an indirect CRL), or applies to the CA
@@ -90,6 +81,14 @@ internal sealed class RevocationList
     /// </summary>
     public bool Contains(ChainLink link) => _entries.Contains(new(link.IssuerName, link.Serial))
         || (_entries.Contains(new(OtherIssuer: null, link.Serial)) && (Issuer == link.IssuerName || IsSignedBy(link.IssuerBytes)));
+
+    /// <summary>Whether the CRL has the name of a certificate's CA as its issuer, although that CA's key has not signed it.</summary>
+    public bool IsFromNamesakeOfIssuer(ChainLink link) =>
+        Issuer == link.IssuerName && link.IssuerBytes is not null && s_verifiableAlgorithms.Contains(_algorithm)
+        && !IsSignedBy(link.IssuerBytes);
+
+    /// <summary>Whether each entry of this CRL is also in one of the others.</summary>
+    public bool IsCoveredBy(List<RevocationList> others) => _entries.All(entry => others.Exists(other => other._entries.Contains(entry)));
 
     public bool IsFrom(X509Certificate2 authority) =>
         s_verifiableAlgorithms.Contains(_algorithm) ? IsSignedBy(authority) : Issuer == authority.SubjectName.Name;
@@ -103,29 +102,6 @@ internal sealed class RevocationList
 
         bool IsCurrent(RevocationList list) => list._number is null || list._number >= _baseNumber;
     }
-
-    public bool HasPartitionOf(RevocationList other) => _partition.AsSpan().SequenceEqual(other._partition);
-
-    public bool RevokesAllOf(RevocationList other) => _entries.IsSupersetOf(other._entries);
-
-    /// <summary>
-    /// Whether this CRL is complete for the other CRL's scope, so that a certificate that it omits is known not to be revoked. It must have
-    /// no unknown critical extensions, and either the same scope or that of all the CA's certificates. A delta CRL covers only another
-    /// delta (§5.2.4): one of the same base CRL, because deltas are cumulative, or any other if its own base is present.
-    /// </summary>
-    public bool CoversScopeOf(RevocationList other, bool hasBase)
-    {
-        if (_hasUnknownExtension) return false;
-        if (IsDelta && _baseNumber != other._baseNumber && !(other.IsDelta && hasBase)) return false;
-        if (_partition.Length > 0) return HasPartitionOf(other);
-        return !_isIndirect && !other._isIndirect;
-    }
-
-    /// <summary>
-    /// Whether this CRL is at least as recent as the other. It must be strictly newer than a delta CRL, because a base CRL with the same
-    /// time can lack the delta's entries.
-    /// </summary>
-    public bool Follows(RevocationList other) => other.IsDelta ? _issuedAt > other._issuedAt : _issuedAt >= other._issuedAt;
 
     private static bool IsTime(Asn1Tag tag) => tag == Asn1Tag.UtcTime || tag == Asn1Tag.GeneralizedTime;
 
@@ -143,6 +119,26 @@ internal sealed class RevocationList
         return fields.HasData ? fields : null;
     }
 
+    /// <summary>Returns the values of the extensions by their IDs (§5.2).</summary>
+    private static Dictionary<string, byte[]> ReadExtensions(AsnReader container)
+    {
+        Dictionary<string, byte[]> values = [];
+        var extensions = container.ReadSequence();
+        while (extensions.HasData)
+        {
+            var extension = extensions.ReadSequence();
+            var id = extension.ReadObjectIdentifier();
+
+            // Skip the optional flag "critical". No extension makes a listed certificate valid.
+            if (extension.PeekTag() == Asn1Tag.Boolean) extension.ReadBoolean();
+            values[id] = extension.ReadOctetString();
+        }
+
+        return values;
+    }
+
+    private bool HasPartitionOf(RevocationList other) => _partition.AsSpan().SequenceEqual(other._partition);
+
     private bool IsSignedBy(byte[]? issuerBytes)
     {
         if (issuerBytes is null) return false;
@@ -155,8 +151,8 @@ internal sealed class RevocationList
         using var rsa = issuer.GetRSAPublicKey();
         using var ecdsa = issuer.GetECDsaPublicKey();
         return s_hashes.Any(hash =>
-            rsa?.VerifyData(_signedBytes.Span, Signature, hash, RSASignaturePadding.Pkcs1)
-            ?? ecdsa?.VerifyData(_signedBytes.Span, Signature, hash, DSASignatureFormat.Rfc3279DerSequence)
+            rsa?.VerifyData(_signedBytes.Span, _signature, hash, RSASignaturePadding.Pkcs1)
+            ?? ecdsa?.VerifyData(_signedBytes.Span, _signature, hash, DSASignatureFormat.Rfc3279DerSequence)
             ?? false);
     }
 
@@ -171,9 +167,8 @@ internal sealed class RevocationList
             entry.ReadEncodedValue();
 
             // The value skipped above is the revocation date.
-            if (entry.HasData && ReadExtensions(entry, CertificateIssuerId).TryGetValue(CertificateIssuerId, out var names))
+            if (entry.HasData && ReadExtensions(entry).TryGetValue(CertificateIssuerId, out var names))
             {
-                _isIndirect = true;
                 var name = FindField(names, s_directoryNameTag) is { } field ? ReadName(field.ReadSequence(s_directoryNameTag)) : Issuer;
                 otherIssuer = name == Issuer ? null : name;
             }
@@ -184,29 +179,10 @@ internal sealed class RevocationList
 
     private void ReadScope(AsnReader container)
     {
-        var extensions = ReadExtensions(container, NumberId, DeltaIndicatorId, DistributionPointId);
+        var extensions = ReadExtensions(container);
         if (extensions.TryGetValue(NumberId, out var number)) _number = ReadNumber(number);
         if (extensions.TryGetValue(DeltaIndicatorId, out var baseNumber)) _baseNumber = ReadNumber(baseNumber);
-        if (!extensions.TryGetValue(DistributionPointId, out var point)) return;
-        _partition = point;
-        _isIndirect |= FindField(point, s_indirectTag)?.ReadBoolean(s_indirectTag) == true;
-    }
-
-    /// <summary>Returns the values of the wanted extensions, and notes whether another one is critical and unknown (§5.2).</summary>
-    private Dictionary<string, byte[]> ReadExtensions(AsnReader container, params ReadOnlySpan<string> wantedIds)
-    {
-        Dictionary<string, byte[]> values = [];
-        var extensions = container.ReadSequence();
-        while (extensions.HasData)
-        {
-            var extension = extensions.ReadSequence();
-            var id = extension.ReadObjectIdentifier();
-            var isCritical = extension.PeekTag() == Asn1Tag.Boolean && extension.ReadBoolean();
-            if (wantedIds.Contains(id)) values[id] = extension.ReadOctetString();
-            else _hasUnknownExtension |= isCritical && !s_ignorableExtensionIds.Contains(id);
-        }
-
-        return values;
+        if (extensions.TryGetValue(DistributionPointId, out var point)) _partition = point;
     }
 
     /// <param name="OtherIssuer">The CA of the revoked certificate, or null if that CA has also issued the CRL.</param>

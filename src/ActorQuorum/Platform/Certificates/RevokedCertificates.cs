@@ -16,12 +16,13 @@ internal sealed class RevokedCertificates
     private readonly List<RevocationList> _lists = [];
 
     /// <param name="path">A PEM or DER file with one or more lists.</param>
+    /// <param name="maxBytes">The largest size of the file.</param>
     /// <exception cref="Exception">The file cannot be used. See <see cref="CertificateFile.IsUnreadable"/>.</exception>
-    public RevokedCertificates(string path)
+    public RevokedCertificates(string path, int maxBytes = MaxFileBytes)
     {
         try
         {
-            foreach (var block in CertificateFile.ReadBlocks(path, "X509 CRL", MaxFileBytes))
+            foreach (var block in CertificateFile.ReadBlocks(path, "X509 CRL", maxBytes))
             {
                 var lists = new AsnReader(block, AsnEncodingRules.BER);
                 do _lists.Add(new(lists.ReadEncodedValue()));
@@ -36,12 +37,11 @@ internal sealed class RevokedCertificates
 
     private RevokedCertificates(IEnumerable<RevocationList> lists) => _lists.AddRange(lists);
 
+    /// <summary>Whether these lists are no longer in the configured file. See <see cref="KeepEarlier"/>.</summary>
+    public bool IsEarlier { get; private init; }
+
     /// <summary>Returns the lists in DER format.</summary>
     public IEnumerable<byte> Encode() => _lists.SelectMany(list => list.Encoded.ToArray());
-
-    /// <summary>Returns the issuer of a CRL that one of the CAs has issued, or null.</summary>
-    public string? FindTrustedIssuer(IReadOnlyList<X509Certificate2> authorities) =>
-        _lists.Find(list => authorities.Any(list.IsFrom))?.Issuer;
 
     /// <summary>
     /// Returns the issuer of a CRL that none of the CAs has issued, or null. Signatures are compared, because two CAs can share a name.
@@ -51,43 +51,39 @@ internal sealed class RevokedCertificates
 
     /// <summary>Returns the issuer of a delta CRL whose base CRL is missing from the file or outdated, or null.</summary>
     public string? FindDeltaWithoutBase(IReadOnlyList<X509Certificate2> authorities) =>
-        _lists.Find(list => list.IsDelta && !HasBase(list, _lists, authorities))?.Issuer;
+        _lists.Find(list => list.IsDelta && !list.HasBaseIn(ListFromIssuerOf(list, _lists, authorities)))?.Issuer;
+
+    /// <summary>Returns the issuer of an earlier CRL of a trusted CA that is newer than all that CA's CRLs in this file, or null.</summary>
+    public string? FindOutdatedIssuer(RevokedCertificates earlier, IReadOnlyList<X509Certificate2> authorities) =>
+        earlier._lists.Find(old => authorities.Any(old.IsFrom)
+            && ListFromIssuerOf(old, _lists, authorities).TrueForAll(list => list.IssuedAt < old.IssuedAt))?.Issuer;
 
     /// <summary>
-    /// Returns the earlier CRLs that must stay in force, because these CRLs do not replace them. A CRL replaces an earlier one of the same
-    /// CA if it revokes the same certificates, or if it is newer and complete for the earlier one's scope. For example, a delta CRL or
-    /// another partition omits certificates that are still revoked.
+    /// Returns the earlier CRLs that are needed beside this file, because a revocation is permanent. A CRL is dropped only if other CRLs of
+    /// its CA have all its entries. So a CA that regularly removes expired certificates from its CRL leaves few CRLs behind.
     /// </summary>
-    public RevokedCertificates FindDropped(IEnumerable<RevokedCertificates> earlier, IReadOnlyList<X509Certificate2> authorities)
+    public RevokedCertificates KeepEarlier(IEnumerable<RevokedCertificates> earlier, IReadOnlyList<X509Certificate2> authorities)
     {
-        var earlierLists = earlier.SelectMany(file => file._lists).ToList();
-        var dropped = earlierLists.Where(old => !old.IsEmpty && !_lists.Exists(list => Replaces(list, old)));
-        return new(dropped.DistinctBy(old => Convert.ToHexString(old.Signature)));
-
-        bool Replaces(RevocationList list, RevocationList old)
+        var kept = earlier.SelectMany(file => file._lists).OrderBy(list => list.IssuedAt).ToList();
+        foreach (var old in kept.ToArray())
         {
-            var authority = authorities.FirstOrDefault(old.IsFrom);
-
-            // Both CRLs must be from the same CA. If no trusted CA issued the old one, only the names can be compared.
-            if (authority is null ? list.Issuer != old.Issuer : !list.IsFrom(authority)) return false;
-
-            // The new CRL takes precedence if it is at least as recent. Regardless of age, it also does if it is from a trusted CA and the
-            // old CRL is from an untrusted CA with the same name.
-            var takesPrecedence = list.Follows(old) || (authority is null && authorities.Any(list.IsFrom));
-
-            // A base CRL that has left the file may be the delta's, so the base of another partition must not stand in for it.
-            var missing = earlierLists.Where(other => !_lists.Exists(current => !current.IsDelta && current.HasPartitionOf(other)));
-            var hasBase = list.IsDelta && HasBase(list, _lists.Concat(missing), authorities);
-            return (takesPrecedence && list.CoversScopeOf(old, hasBase)) || list.RevokesAllOf(old);
+            kept.Remove(old);
+            if (!old.IsCoveredBy(ListFromIssuerOf(old, _lists.Concat(kept), authorities))) kept.Add(old);
         }
+
+        return new(kept) { IsEarlier = true };
     }
 
-    public bool Contains(ChainLink link) => _lists.Exists(list => list.Contains(link));
+    /// <summary>
+    /// Whether a CRL revokes the certificate. An earlier CRL does not apply to a new CA that has its CA's name, because that CA may use the
+    /// same serial numbers again.
+    /// </summary>
+    public bool Contains(ChainLink link) => _lists.Exists(list => list.Contains(link) && !(IsEarlier && list.IsFromNamesakeOfIssuer(link)));
 
-    /// <summary>Looks for the base CRL among those that the same CA has signed, because two CAs can share a name.</summary>
-    private static bool HasBase(RevocationList delta, IEnumerable<RevocationList> lists, IReadOnlyList<X509Certificate2> authorities)
-    {
-        var authority = authorities.FirstOrDefault(delta.IsFrom);
-        return delta.HasBaseIn(lists.Where(list => authority is null ? list.Issuer == delta.Issuer : list.IsFrom(authority)));
-    }
+    /// <summary>Returns the lists with the same CA as one list. Two CAs can share a name, so a trusted CA is recognized by its key.</summary>
+    private static List<RevocationList> ListFromIssuerOf(
+        RevocationList one, IEnumerable<RevocationList> lists, IReadOnlyList<X509Certificate2> authorities) =>
+        authorities.FirstOrDefault(one.IsFrom) is { } authority
+            ? [.. lists.Where(list => list.IsFrom(authority))]
+            : [.. lists.Where(list => list.Issuer == one.Issuer && !authorities.Any(list.IsFrom))];
 }

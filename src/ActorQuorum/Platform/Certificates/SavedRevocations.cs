@@ -9,6 +9,8 @@ namespace ActorQuorum.Platform.Certificates;
 /// </summary>
 internal sealed class SavedRevocations(string path)
 {
+    private const int MaxFileBytes = 256 << 20;
+
     private LoadedTls? _saved;
     private int _isSaving;
 
@@ -17,7 +19,7 @@ internal sealed class SavedRevocations(string path)
     {
         try
         {
-            return new(path);
+            return new(path, MaxFileBytes);
         }
         catch (Exception cause) when (CertificateFile.IsUnreadable(cause))
         {

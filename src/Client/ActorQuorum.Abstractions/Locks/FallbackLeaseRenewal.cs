@@ -12,7 +12,7 @@ namespace ActorQuorum.Locks;
 /// <item>If the probe runs within 20 ms, the pool is not the cause, so only check again later.</item>
 /// <item>Otherwise, send a keep-alive without using the pool.</item>
 /// </list>
-/// A lease signals that its holder can still work, so the lease stops using this fallback when <see cref="IsPoolHung"/> is true.
+/// A lease signals that its holder can still work, so the lease stops using this fallback when <see cref="IsPoolStalled"/> is true.
 /// </remarks>
 internal sealed class FallbackLeaseRenewal : IDisposable
 {
@@ -25,34 +25,24 @@ internal sealed class FallbackLeaseRenewal : IDisposable
     private readonly ITimer _overdueTimer;
     private readonly ITimer _probeTimeout;
     private readonly Backoff _backoff = Backoff.Quick();
-    private readonly TimeProvider _time;
+    private readonly PoolProbe _probe;
     private readonly TimeSpan _maxStall;
-    private volatile PoolProbe? _probe;
-    private long _poolRenewedAt;
 
     /// <param name="urgentTime">A clock whose timers need no pool thread.</param>
-    /// <param name="maxStall">How long the lease is kept alive while the pool completes no work.</param>
+    /// <param name="maxStall">How long a probe may wait for the pool before the lease is no longer kept alive.</param>
     /// <param name="renew">
     /// Sends one keep-alive and reports whether it succeeded. On success, it must also call <see cref="ScheduleAfter"/>.
     /// </param>
     public FallbackLeaseRenewal(TimeProvider urgentTime, TimeSpan maxStall, Action<Action<bool>> renew)
     {
         _renew = renew;
-        _time = urgentTime;
+        _probe = new(urgentTime);
         _maxStall = maxStall;
-        OnPoolRenewed();
         _overdueTimer = urgentTime.CreateTimer(_ => ProbePool(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _probeTimeout = urgentTime.CreateTimer(_ => RenewIfPoolIsStarved(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>
-    /// Whether the pool has neither completed work nor renewed the lease for longer than the stall limit. Keep the order of the two checks:
-    /// calling <c>MeasurePoolStall</c> starts the sampling of the pool, which must run for a while before its result is meaningful.
-    /// </summary>
-    public bool IsPoolHung() =>
-        Scheduler.MeasurePoolStall() > _maxStall && _time.GetElapsedTime(Volatile.Read(ref _poolRenewedAt)) > _maxStall;
-
-    public void OnPoolRenewed() => Volatile.Write(ref _poolRenewedAt, _time.GetTimestamp());
+    public bool IsPoolStalled => _probe.LongestWait > _maxStall;
 
     public void ScheduleAfter(TimeSpan delay) => _overdueTimer.Change(delay, Timeout.InfiniteTimeSpan);
 
@@ -64,29 +54,20 @@ internal sealed class FallbackLeaseRenewal : IDisposable
 
     private void ProbePool()
     {
-        Scheduler.Queue(_probe = new());
+        _probe.QueueItem();
         _probeTimeout.Change(s_maxPoolDelay, Timeout.InfiniteTimeSpan);
     }
 
     private void RenewIfPoolIsStarved()
     {
         // If the probe ran in time, the pool works, so only schedule another check.
-        if (_probe!.HasRun) OnAttempted(isRenewed: false);
-        else _renew(OnAttempted);
+        if (_probe.IsWaiting) _renew(OnAttempted);
+        else OnAttempted(isRenewed: false);
     }
 
     private void OnAttempted(bool isRenewed)
     {
         if (isRenewed) _backoff.Reset();
         else ScheduleAfter(_backoff.Next());
-    }
-
-    private sealed class PoolProbe : IThreadPoolWorkItem
-    {
-        private volatile bool _hasRun;
-
-        public bool HasRun => _hasRun;
-
-        public void Execute() => _hasRun = true;
     }
 }

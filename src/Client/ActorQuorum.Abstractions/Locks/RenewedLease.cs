@@ -24,7 +24,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     public const string ExpiredReason = "its lease has expired or was revoked";
 
     private const string NoResponseReason = "no response to keep-alives";
-    private const string PoolHungReason = "the thread pool of this process is blocked, and has made no progress for longer than MaxStall. "
+    private const string PoolStalledReason = "the thread pool of this process has not started a work item within MaxStall. "
         + "If it runs long jobs, start them with TaskCreationOptions.LongRunning, or raise MaxStall";
 
     /// <summary>This and the other <c>...After</c> constants are fractions of the TTL.</summary>
@@ -276,10 +276,10 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         var begunAt = _time.GetTimestamp();
         if (!IsValid) return;
-        if (_fallback!.IsPoolHung())
+        if (_fallback!.IsPoolStalled)
         {
             // The pool can still recover before the lease is lost.
-            _failure = PoolHungReason;
+            _failure = PoolStalledReason;
             done(false);
             return;
         }
@@ -332,7 +332,6 @@ internal sealed class RenewedLease : IAsyncDisposable
                 if (!TryRenew(sentAt)) return;
                 pause = RenewInterval;
                 backoff.Reset();
-                _fallback?.OnPoolRenewed();
                 Renewed?.Invoke();
             }
             catch (QuorumException e)

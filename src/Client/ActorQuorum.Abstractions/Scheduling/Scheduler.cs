@@ -32,9 +32,6 @@ internal static class Scheduler
     /// </summary>
     public static TimeProvider? GetUrgent(TimeProvider time) => time == TimeProvider.System ? UrgentTime.Instance : Context?.UrgentTime;
 
-    /// <inheritdoc cref="PoolProgress.MeasureStall"/>
-    public static TimeSpan MeasurePoolStall() => Context?.PoolStall ?? PoolProgress.MeasureStall();
-
     public static ulong NewId() => Context?.NewId() ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>Wraps <see cref="Task.Run(Func{Task})"/>.</summary>

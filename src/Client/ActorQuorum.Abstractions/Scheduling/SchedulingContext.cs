@@ -25,9 +25,6 @@ internal abstract class SchedulingContext : SynchronizationContext
     /// <summary>The same clock with timers that fire while the thread pool is blocked, or null if the pool is never blocked.</summary>
     public virtual TimeProvider? UrgentTime => null;
 
-    /// <summary>While queued work has to wait, the time since the thread pool last completed other work.</summary>
-    public virtual TimeSpan PoolStall => TimeSpan.MaxValue;
-
     public abstract ulong NewId();
 
     /// <summary>Replaces a random id from another library with one that is the same in each run.</summary>

@@ -13,7 +13,7 @@ namespace ActorQuorum.AspNetCore.Discovery;
 /// <list type="number">
 /// <item>Pass the request to .NET's resolver, which picks the next replica in round-robin order and returns the request through
 /// <see cref="ReturningHandler"/>.</item>
-/// <item>If that replica is unhealthy and a better one exists, ask the resolver again.</item>
+/// <item>If that replica is set aside, ask the resolver again.</item>
 /// <item>Send the request, and record the outcome in <see cref="ReplicaHealthTable"/>.</item>
 /// <item>Retry on another replica only if the request was never sent, or if it is a GET or HEAD and the replica's host is down.</item>
 /// </list>
@@ -29,9 +29,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
     /// </summary>
     private const int MaxSkips = 256;
 
-    /// <summary>
-    /// A replica that returns no response to any request for this long becomes suspect, and is skipped while other replicas respond.
-    /// </summary>
+    /// <summary>When a replica has returned no response to any request for this long, its host is probed.</summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan s_probePause = TimeSpan.FromSeconds(2);
@@ -64,36 +62,8 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError
         || error.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
 
-    /// <summary>
-    /// Whether a healthier replica should take the request. A suspect replica has recently failed a request or stayed silent, an
-    /// unreachable one could not be connected to, and a failing one responds with errors. A failing replica still gets its round-robin
-    /// share of the requests, but no more.
-    /// </summary>
-    private static bool ShouldSkip(ReplicaHealth target, IEnumerable<ReplicaHealth> others)
-    {
-        if (!target.IsSuspect && !target.IsFailing) return false;
-        var peers = others.ToList();
-        if (target.IsUnreachable) return peers.Exists(peer => !peer.IsUnreachable);
-        var responding = peers.Append(target).Where(replica => !replica.IsSuspect).ToList();
-        if (IsHung(target) || (target.IsSuspect && peers.Exists(CanTakeOver))) return true;
-        return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable && !IsHung(peer))
-            && !target.TryTakeTurn(peers);
-
-        // A slow route would silence most replicas and end before a timeout, so any other silence suggests a hung replica. Avoiding that
-        // replica helps only if a responding one can serve at least some calls.
-        bool IsHung(ReplicaHealth replica) => replica.IsSuspect && (2 * responding.Count > peers.Count + 1 || replica.HasTimedOut)
-            && responding.Exists(other => !other.HasOnlyServerErrors);
-
-        // If the target is silent only because one route is slow, do not prefer a peer with recent errors. That peer may seem faster only
-        // because it fails immediately on the same route.
-        bool CanTakeOver(ReplicaHealth peer) => !peer.IsSuspect && !peer.IsFailing && !(target.ServesSlowRoute && peer.HasRecentError);
-    }
-
-    /// <summary>
-    /// Waits for a response, and marks the replica as suspect if it stays silent. Returns true if the request should be abandoned, because
-    /// it can be retried and the replica's host is down.
-    /// </summary>
-    private static async Task<bool> WaitAsync(Task sending, ReplicaHealth target, bool canRetry)
+    /// <summary>Waits for a response. Returns true if the replica's host is down, so that none will arrive.</summary>
+    private static async Task<bool> WaitUnlessHostIsDownAsync(Task sending, ReplicaHealth target)
     {
         for (var pause = s_maxSilence; ; pause = s_probePause)
         {
@@ -101,10 +71,6 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
             await sending.WaitAsync(pause, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (sending.IsCompleted) return false;
             if (target.ResponseCount != responseCount) continue;
-
-            // Mark the replica only after the first pause, so that one long request does not keep it excluded.
-            if (pause == s_maxSilence) target.MarkSuspect(isUnreachable: false);
-            if (!canRetry) return false;
             var probing = target.IsHostDownAsync();
             if (await Task.WhenAny(sending, probing).ConfigureAwait(false) == sending) return false;
             if (await probing.ConfigureAwait(false) && target.ResponseCount == responseCount) return true;
@@ -116,11 +82,15 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         var replicas = services.GetRequiredService<QuorumEndpointProviderFactory>().ListReplicas(failover.Service);
         if (replicas.Count == 0 || request.RequestUri is not { } url) return await base.SendAsync(request, caller).ConfigureAwait(false);
         var target = health.Of(url);
-        var others = replicas.Where(next => next.Scheme == url.Scheme).Select(health.Of)
-            .Where(other => other != target && !failover.Failed.Contains(other));
+        var candidates = replicas.Where(next => next.Scheme == url.Scheme).Select(health.Of);
+        var others = candidates.Where(other => other != target && !failover.Failed.Contains(other));
 
-        // Skip a replica that has already failed this request if any other is left. Otherwise, decide by the replica's health.
-        var hasBetter = failover.Failed.Contains(target) ? others.Any() : ShouldSkip(target, others);
+        // Skip a replica that has already failed this request, or is set aside, unless the same is true of all others.
+        HashSet<ReplicaHealth>? setAside = null;
+        if (target.IsUnreachable || target.HasTimedOut) setAside = ReplicaHealthTable.FindSetAside([.. candidates.Distinct()]);
+        var hasBetter = failover.Failed.Contains(target)
+            ? others.Any()
+            : setAside is not null && setAside.Contains(target) && !setAside.IsSupersetOf(others);
         if (hasBetter && ++failover.Skips < MaxSkips) return s_tryNextReplica;
 
         failover.Target = target;
@@ -133,7 +103,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         if (failover.HasAlternative && !isReadOnly && !target.WasJustSeen
             && await target.IsHostDownAsync().WaitAsync(caller).ConfigureAwait(false))
         {
-            target.MarkSuspect(isUnreachable: true);
+            target.OnConnectionFailed();
             failover.Failed.Add(target);
             return s_tryNextReplica;
         }
@@ -147,16 +117,16 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         var responseCount = target.ResponseCount;
         try
         {
-            target.OnCalled();
             var sending = base.SendAsync(request, abandon?.Token ?? caller);
-            if (await WaitAsync(sending, target, canRetry).ConfigureAwait(false)) await abandon!.CancelAsync().ConfigureAwait(false);
+            if (abandon is not null && await WaitUnlessHostIsDownAsync(sending, target).ConfigureAwait(false))
+                await abandon.CancelAsync().ConfigureAwait(false);
             var response = await sending.ConfigureAwait(false);
-            target.OnResponse(response);
+            target.OnResponse();
             return response;
         }
         catch (OperationCanceledException) when (caller.IsCancellationRequested)
         {
-            if (target.IsSuspect) target.OnTimedOut(responseCount);
+            target.OnTimedOut(responseCount);
             throw;
         }
         catch (Exception error) when (error is HttpRequestException or OperationCanceledException && !caller.IsCancellationRequested)
@@ -168,7 +138,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
 
             // When a handler's ConnectTimeout expires, it throws a cancellation whose inner exception is a TimeoutException.
             var isUnsent = error is HttpRequestException failure ? IsUnsent(failure) : error.InnerException is TimeoutException;
-            target.MarkSuspect(isUnreachable: isUnsent || isAbandoned);
+            target.OnConnectionFailed();
             if (failover.HasAlternative && (isUnsent || isAbandoned)) return s_tryNextReplica;
             throw;
         }

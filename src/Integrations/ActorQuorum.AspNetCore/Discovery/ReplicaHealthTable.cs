@@ -7,7 +7,7 @@ namespace ActorQuorum.AspNetCore.Discovery;
 
 /// <summary>
 /// The health of each replica that this application calls through service discovery. All HTTP clients share it, so that
-/// <see cref="ReplicaHandler"/> can avoid replicas that fail or do not respond (passive health checking).
+/// <see cref="ReplicaHandler"/> can set aside replicas that cannot be reached or do not respond (passive health checking).
 /// </summary>
 internal sealed class ReplicaHealthTable
 {
@@ -19,6 +19,16 @@ internal sealed class ReplicaHealthTable
     /// <summary>Replaces the clock in tests.</summary>
     public TimeProvider? Time { get; init; }
 
+    /// <summary>
+    /// Returns the replicas that get no requests for now: those to which a connection has failed, and those that have timed out. A slow
+    /// route times out on every replica, so timeouts set aside at most half of the replicas.
+    /// </summary>
+    public static HashSet<ReplicaHealth> FindSetAside(IReadOnlyCollection<ReplicaHealth> replicas)
+    {
+        var timedOut = replicas.Where(replica => replica.HasTimedOut).OrderByDescending(replica => replica.TimedOutAt);
+        return [.. replicas.Where(replica => replica.IsUnreachable), .. timedOut.Take(replicas.Count / 2)];
+    }
+
     public ReplicaHealth Of(Uri url)
     {
         var endpoint = new DnsEndPoint(url.IdnHost, url.Port);
@@ -29,51 +39,24 @@ internal sealed class ReplicaHealthTable
 }
 
 /// <summary>The observed health of one replica (a host and a port). This class is thread-safe.</summary>
-/// <remarks>
-/// There are three kinds of bad health. A suspect replica has recently failed a request or stayed silent. An unreachable replica is a
-/// suspect one to which connecting has failed. A failing replica responds, but with errors.
-/// </remarks>
+/// <remarks>Any response is a sign of health. Its status is left to the application and its resilience handler.</remarks>
 internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
 {
-    /// <summary>
-    /// The number of recent responses that are evaluated. One success does not clear a failure, because a replica can fail on some routes
-    /// and work on others.
-    /// </summary>
-    private const int RecentResponses = 8;
+    private const long Never = long.MinValue;
 
     /// <summary>Allows for one TCP retransmission of a lost handshake, which occurs after a second.</summary>
     private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a replica stays suspect. This equals the default TTL, for which a crashed replica remains registered.</summary>
-    private static readonly TimeSpan s_suspectDuration = TimeSpan.FromSeconds(10);
-
-    /// <summary>A replica that returns no response for this long is presumed hung rather than slow.</summary>
-    private static readonly TimeSpan s_maxSlowResponse = TimeSpan.FromSeconds(10);
-
-    private static readonly TimeSpan s_slowRouteMemory = TimeSpan.FromMinutes(1);
+    /// <summary>How long a failure counts. This equals the default TTL, for which a crashed replica remains registered.</summary>
+    private static readonly TimeSpan s_setAsideTime = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan s_justSeenWindow = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
     private long _responseCount;
-    private long _calls;
-    private long _peerCallsAtLastTurn;
-
-    /// <summary>The response count at which the last server error is no longer among the recent responses.</summary>
-    private long _recoversAtResponseCount;
-
-    /// <summary>One bit for each recent response, which is set for an error.</summary>
-    private volatile byte _recentErrors;
-    private volatile byte _recentServerErrors;
-    private long _firstFailedAt;
-    private long _failedAt;
-    private long _seenAt;
-    private long _slowResponseAt;
-    private long _timedOutAtResponseCount = -1;
-
-    /// <summary>Whether the replica was marked as suspect since its last response. This is unrelated to <see cref="IsFailing"/>.</summary>
-    private volatile bool _hasFailed;
-    private volatile bool _hasNoConnection;
+    private long _respondedAt = Never;
+    private long _connectionFailedAt = Never;
+    private long _timedOutAt = Never;
 
     /// <summary>
     /// Whether a connection was opened through <see cref="ConnectAsync"/>, which shows that no proxy or custom handler is in between.
@@ -83,42 +66,15 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
 
     public long ResponseCount => Volatile.Read(ref _responseCount);
 
-    /// <summary>
-    /// Whether the replica responds with errors. That is the case if any of its recent responses was a server error or HTTP 429, or if at
-    /// least half of them were errors of any kind. A healthy replica also returns errors such as 404, so a few of those do not count.
-    /// </summary>
-    /// <remarks>
-    /// Error responses are fast, so without this state a failing replica would attract the traffic of slower, healthy ones.
-    /// </remarks>
-    public bool IsFailing =>
-        ResponseCount < Volatile.Read(ref _recoversAtResponseCount)
-            || 2 * byte.PopCount(_recentErrors) >= Math.Clamp(ResponseCount, 1, RecentResponses);
+    public bool IsUnreachable => IsWithin(s_setAsideTime, Volatile.Read(ref _connectionFailedAt));
 
-    /// <summary>
-    /// Whether the replica is suspect because connecting has failed. A replica that is merely silent may be serving a slow route.
-    /// </summary>
-    public bool IsUnreachable => _hasNoConnection && IsSuspect;
+    /// <summary>Whether a caller has recently given up a request, and the replica has not responded since that request was sent.</summary>
+    public bool HasTimedOut => IsWithin(s_setAsideTime, TimedOutAt);
 
-    /// <summary>
-    /// Whether the replica has not responded since a request that its caller has cancelled, or for longer than a slow route would take.
-    /// </summary>
-    public bool HasTimedOut =>
-        Volatile.Read(ref _timedOutAtResponseCount) == ResponseCount
-            || (_hasFailed && Time.GetElapsedTime(Volatile.Read(ref _firstFailedAt)) >= s_maxSlowResponse);
-
-    public bool HasRecentError => _recentErrors != 0;
-
-    /// <summary>Whether each recent response had the status 5xx or 429, or a gRPC status of that kind.</summary>
-    public bool HasOnlyServerErrors => byte.PopCount(_recentServerErrors) >= Math.Clamp(ResponseCount, 1, RecentResponses);
-
-    /// <summary>Whether the replica recently responded after a silence, which shows that it was slow rather than hung.</summary>
-    public bool ServesSlowRoute =>
-        Volatile.Read(ref _slowResponseAt) is not 0 and var respondedAt && Time.GetElapsedTime(respondedAt) < s_slowRouteMemory;
+    public long TimedOutAt => Volatile.Read(ref _timedOutAt);
 
     /// <summary>Whether the replica has responded so recently that its host need not be probed.</summary>
-    public bool WasJustSeen => Time.GetElapsedTime(Volatile.Read(ref _seenAt)) < s_justSeenWindow;
-
-    public bool IsSuspect => _hasFailed && Time.GetElapsedTime(Volatile.Read(ref _failedAt)) < s_suspectDuration;
+    public bool WasJustSeen => IsWithin(s_justSeenWindow, Volatile.Read(ref _respondedAt));
 
     private TimeProvider Time => time ?? Scheduler.Time;
 
@@ -139,62 +95,20 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
 
     public bool Is(DnsEndPoint target) => target.Port == endpoint.Port && target.Host.Trim('[', ']') == endpoint.Host;
 
-    public void OnCalled() => Interlocked.Increment(ref _calls);
-
-    /// <summary>
-    /// Limits a failing replica to its round-robin share. Returns true only if its peers have received, on average, one call each since its
-    /// last turn.
-    /// </summary>
-    public bool TryTakeTurn(IReadOnlyCollection<ReplicaHealth> peers)
+    public void OnResponse()
     {
-        lock (_gate)
-        {
-            // The sum can decrease when a peer is deregistered.
-            var peerCalls = peers.Sum(peer => Volatile.Read(ref peer._calls));
-            if (peerCalls >= _peerCallsAtLastTurn && peerCalls < _peerCallsAtLastTurn + peers.Count) return false;
-            _peerCallsAtLastTurn = peerCalls;
-            return true;
-        }
-    }
-
-    public void OnResponse(HttpResponseMessage response)
-    {
-        // A gRPC call that fails immediately has HTTP status 200, and reports its error in the grpc-status header.
-        var grpcStatus = response.Headers.NonValidated.TryGetValues("grpc-status", out var status) ? status.ToString() : "0";
-        var isError = response.StatusCode >= HttpStatusCode.BadRequest || grpcStatus != "0";
-        var isServerError = response.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests;
-        if (isServerError) Volatile.Write(ref _recoversAtResponseCount, ResponseCount + 1 + RecentResponses);
-
-        // These are the gRPC codes that map to 5xx and 429 (google/rpc/code.proto).
-        var isGrpcServerError = grpcStatus is "2" or "4" or "8" or "12" or "13" or "14" or "15";
-        lock (_gate)
-        {
-            _recentErrors = ShiftIn(_recentErrors, isError);
-            _recentServerErrors = ShiftIn(_recentServerErrors, isServerError || isGrpcServerError);
-        }
-
-        // The replica was suspect although it was reachable, and has now responded, so it was probably just slow.
-        if (_hasFailed && !_hasNoConnection) Volatile.Write(ref _slowResponseAt, Time.GetTimestamp());
-        Volatile.Write(ref _seenAt, Time.GetTimestamp());
         Interlocked.Increment(ref _responseCount);
-        _hasFailed = false;
-
-        static byte ShiftIn(byte bits, bool isSet) => unchecked((byte)((bits << 1) | (isSet ? 1 : 0)));
+        Volatile.Write(ref _respondedAt, Time.GetTimestamp());
+        Volatile.Write(ref _connectionFailedAt, Never);
+        Volatile.Write(ref _timedOutAt, Never);
     }
+
+    public void OnConnectionFailed() => Volatile.Write(ref _connectionFailedAt, Time.GetTimestamp());
 
     /// <summary>Records the cancellation of a request that was sent when the replica had returned this many responses.</summary>
     public void OnTimedOut(long responseCount)
     {
-        if (responseCount == ResponseCount) Volatile.Write(ref _timedOutAtResponseCount, responseCount);
-    }
-
-    public void MarkSuspect(bool isUnreachable)
-    {
-        _hasNoConnection = isUnreachable || IsUnreachable;
-        var now = Time.GetTimestamp();
-        if (!_hasFailed) Volatile.Write(ref _firstFailedAt, now);
-        Volatile.Write(ref _failedAt, now);
-        _hasFailed = true;
+        if (responseCount == ResponseCount) Volatile.Write(ref _timedOutAt, Time.GetTimestamp());
     }
 
     /// <summary>Opens a TCP connection to the replica.</summary>
@@ -224,6 +138,8 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
         if (!_isDirect) return Task.FromResult(false);
         lock (_gate) return _probe = _probe is { IsCompleted: false } ? _probe : ProbeAsync();
     }
+
+    private bool IsWithin(TimeSpan period, long timestamp) => timestamp != Never && Time.GetElapsedTime(timestamp) < period;
 
     /// <summary>
     /// A refused connection does not count as down, because a server that is shutting down refuses new connections but still finishes its

@@ -43,7 +43,6 @@ internal sealed class SimulatedProcess
     private readonly Func<TimeSpan>? _maxTurnDelay;
     private TimeSpan _pausedUntil;
     private TimeSpan _blockedUntil;
-    private TimeSpan? _busyUntil;
     private (ActorPath? Actor, TimeSpan Until) _stall;
 
     /// <summary>Starts a process without an actor system.</summary>
@@ -109,12 +108,6 @@ internal sealed class SimulatedProcess
     /// <summary>The end of the last pause.</summary>
     public TimeSpan PausedUntil => Host is { } host && host._pausedUntil > _pausedUntil ? host._pausedUntil : _pausedUntil;
 
-    /// <summary>
-    /// The time since the simulated thread pool last completed backlog work. It is zero while the backlog of <see cref="FloodPool"/> lasts,
-    /// and <see cref="TimeSpan.MaxValue"/> if the pool was never flooded.
-    /// </summary>
-    public TimeSpan PoolStall => _busyUntil > _simulation.Now ? TimeSpan.Zero : (_simulation.Now - _busyUntil) ?? TimeSpan.MaxValue;
-
     /// <summary>Why the process stopped itself, or null.</summary>
     public Exception? Failure => Lifetime.Failure;
 
@@ -150,11 +143,6 @@ internal sealed class SimulatedProcess
     /// processes, which represent dedicated threads.
     /// </summary>
     public void BlockPool(TimeSpan duration) => _blockedUntil = _simulation.Now + duration;
-
-    /// <summary>
-    /// Like <see cref="BlockPool"/>, but simulates an overloaded pool: tasks and timers wait behind a backlog whose items keep completing.
-    /// </summary>
-    public void FloodPool(TimeSpan duration) => _busyUntil = _blockedUntil = _simulation.Now + duration;
 
     /// <summary>Lets new work run again. Work that was already deferred still waits, like a timer that fires late.</summary>
     public void EndPause() => _pausedUntil = _simulation.Now;

@@ -58,7 +58,7 @@ internal sealed class LockLossSignals
         _lost = _holder.Run(async _ => Array.ConvertAll(_held, held => held.Lost));
         _lease = _holder.Run(_ => locks.GetSessionAsync()).Lease;
         Wait(Random.NextDouble() * Random.Pick(2, 30));
-        Random.Pick<Action>(BridgeStall, StayBusy, Pause, StallTooLong, LoseKeys, LoseKeys, CutOff, KeepKey)();
+        Random.Pick<Action>(BridgeStall, Pause, StallTooLong, LoseKeys, LoseKeys, CutOff, KeepKey)();
         var lostNames = _held.Where((_, number) => _lost[number].IsCancellationRequested).Select(held => held.Name).ToList();
         _holder.Run(async _ => await locks.DisposeAsync());
         Wait(0.1);
@@ -72,13 +72,6 @@ internal sealed class LockLossSignals
         Wait(Random.NextDouble() * 4);
         _holder.Link.CutUntil = _cluster.Now + TimeSpan.FromSeconds(Random.Pick(0, 2));
         Wait(MaxStallSeconds + _ttl);
-        (CountLost(), IsStored(_held[0].Key.Memory)).ShouldBe((0, true));
-    }
-
-    private void StayBusy()
-    {
-        _holder.Process.FloodPool(TimeSpan.FromSeconds(2 * MaxStallSeconds));
-        Wait((2 * MaxStallSeconds) + _ttl);
         (CountLost(), IsStored(_held[0].Key.Memory)).ShouldBe((0, true));
     }
 

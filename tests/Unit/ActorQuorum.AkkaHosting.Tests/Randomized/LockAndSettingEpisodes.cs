@@ -36,12 +36,12 @@ internal sealed class LockAndSettingEpisodes(SimulatedCluster cluster)
         cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 60);
     }
 
-    public void FloodPool()
+    public void StallBriefly()
     {
         var (holder, stopping, logged) = (Leader, _leader.Stopping, _log.Warnings.Count);
         var lost = Acquire(holder);
-        var seconds = cluster.Random.Next(60, 120);
-        holder.Process.FloodPool(TimeSpan.FromSeconds(seconds));
+        var seconds = cluster.Random.Next(15, 43);
+        cluster.BlockPool(holder, TimeSpan.FromSeconds(seconds));
         Wait(seconds - 1);
         CheckReady(_hosts.Where(host => host != holder));
         Wait(3);
@@ -51,7 +51,7 @@ internal sealed class LockAndSettingEpisodes(SimulatedCluster cluster)
         stopping.IsCancellationRequested.ShouldBeFalse("a working leader service keeps running");
         cluster.Stop(holder);
         cluster.RunUntil(() => !holder.IsRunning, "the holder has stopped");
-        _log.Warnings.Skip(logged).ShouldBeEmpty("neither a busy pool nor a shutdown is logged as a loss");
+        _log.Warnings.Skip(logged).ShouldBeEmpty("neither a short stall nor a shutdown is logged as a loss");
     }
 
     public void LoseLocks()
@@ -61,7 +61,6 @@ internal sealed class LockAndSettingEpisodes(SimulatedCluster cluster)
         (Action Inject, string Cause)[] losses =
         [
             (Hang, "thread pool"),
-            (FloodAndHang, "thread pool"),
             (() => cluster.Pause(holder, TimeSpan.FromSeconds(20)), "paused|no response"),
             (() => cluster.Isolate(holder), "respon|connect"),
             (() => cluster.Run(program => program.Store.DeleteAsync(StoreRange.StartingWith("locks/"))), "key was deleted"),
@@ -75,13 +74,6 @@ internal sealed class LockAndSettingEpisodes(SimulatedCluster cluster)
         lines.ShouldMatch($"^The lock locks/job was lost: .*({cause}).*\nThe lock locks/leader was lost: .*({cause}).*$");
 
         void Hang() => cluster.BlockPool(holder, TimeSpan.FromSeconds(62));
-
-        void FloodAndHang()
-        {
-            holder.Process.FloodPool(TimeSpan.FromSeconds(30));
-            Wait(29.9);
-            Hang();
-        }
     }
 
     public void ChangeSettingType()

@@ -10,7 +10,7 @@ public sealed class LockAndSettingSearchTests
 
     [Fact]
     [Trait("Length", "medium")]
-    public void A_holder_with_a_busy_pool_keeps_its_locks() => Run(episodes => episodes.FloodPool());
+    public void A_holder_keeps_its_locks_through_a_short_stall() => Run(episodes => episodes.StallBriefly());
 
     [Fact]
     [Trait("Length", "medium")]

@@ -15,13 +15,13 @@ public sealed class BusyPoolTests
 
     [Fact]
     [Trait("Length", "long")]
-    public async Task A_busy_replica_keeps_its_locks_and_a_hung_one_gives_way()
+    public async Task A_replica_gives_way_only_if_a_work_item_waits_longer_than_MaxStall()
     {
         await using var served = await ServedNode.StartAsync();
-        string[] busy = ["short-items", "long-items", "nested-items"];
-        string[] hung = ["hung", "hung-with-trickle", "sync-over-async", "endless-polling", "hung-beside-a-consumer"];
+        string[] prompt = ["short-queue"];
+        string[] stalled = ["long-queue", "hung", "hung-with-trickle", "blocking-requests"];
 
-        var outcomes = await Task.WhenAll(busy.Concat(hung).Select(async load =>
+        var outcomes = await Task.WhenAll(prompt.Concat(stalled).Select(async load =>
         {
             await using var child = new ChildProcess(
                 [typeof(Program).Assembly.Location, nameof(BusyPoolTests), load, served.Connection, "00:00:18"]);
@@ -29,7 +29,7 @@ public sealed class BusyPoolTests
             return $"{load}: {child.Output}{child.Errors}";
         }));
 
-        outcomes.ShouldBe([.. busy.Select(load => $"{load}: {Kept}"), .. hung.Select(load => $"{load}: {Lost}")]);
+        outcomes.ShouldBe([.. prompt.Select(load => $"{load}: {Kept}"), .. stalled.Select(load => $"{load}: {Lost}")]);
     }
 
     internal static void RunChild(string load, string connection, string maxStall)
@@ -62,17 +62,27 @@ public sealed class BusyPoolTests
     }
 
     /// <summary>The items sleep in place of synchronous I/O.</summary>
-    private static void Fill(string load) => Queue(number =>
+    private static void Fill(string load)
     {
-        while (load == "endless-polling" || (load == "hung-beside-a-consumer" && number == 0)) Thread.Sleep(200);
-        if (load == "short-items") Thread.Sleep(100);
-        else if (load == "long-items") Thread.Sleep(5000);
-        else if (load == "nested-items") Queue(_ => Thread.Sleep(100), count: 2000);
-        else if (load == "sync-over-async") new TaskCompletionSource().Task.Wait();
-        else if (load is "hung" or "hung-beside-a-consumer" || number % 20 == 0) Thread.Sleep(Timeout.Infinite);
-    });
+        if (load == "short-queue") Queue(4 * Environment.ProcessorCount, _ => WorkAndRequeue());
+        else if (load == "long-queue") Queue(100_000, _ => Thread.Sleep(100));
+        else if (load == "hung") Queue(100_000, _ => Thread.Sleep(Timeout.Infinite));
+        else if (load == "hung-with-trickle") Queue(100_000, number => Thread.Sleep(number % 20 == 0 ? Timeout.Infinite : 0));
+        else new Thread(ReceiveBlockingRequests).Start();
 
-    private static void Queue(Action<int> item, int count = 100_000)
+        static void WorkAndRequeue()
+        {
+            Thread.Sleep(100);
+            ThreadPool.QueueUserWorkItem(_ => WorkAndRequeue());
+        }
+
+        static void ReceiveBlockingRequests()
+        {
+            for (; ; Thread.Sleep(50)) Queue(5, _ => Thread.Sleep(Timeout.Infinite));
+        }
+    }
+
+    private static void Queue(int count, Action<int> item)
     {
         foreach (var number in Enumerable.Range(0, count)) _ = Task.Run(() => item(number));
     }

@@ -180,29 +180,6 @@ public sealed class DiscoveryTests
         await Should.ThrowAsync<HttpRequestException>(posting);
     }
 
-    [Theory]
-    [InlineData("404", 2)]
-    [InlineData("404", 1)]
-    [InlineData("401", 2)]
-    [InlineData("500", 1)]
-    [InlineData("gRPC", 2)]
-    [InlineData("every other call", 2)]
-    public async Task A_replica_that_fails_quickly_gets_no_more_than_its_share(string failure, int silentReplicas)
-    {
-        var calls = await CountCallsAsync(silentReplicas, number => failure switch
-        {
-            "gRPC" => new() { Headers = { { "grpc-status", "12" } } },
-            "every other call" => new(number % 2 == 1 ? HttpStatusCode.NotFound : HttpStatusCode.OK),
-            _ => new(Enum.Parse<HttpStatusCode>(failure)),
-        });
-
-        calls[0].ShouldBeInRange(15, 21, $"the calls of each replica: {string.Join(", ", calls)}");
-    }
-
-    [Fact]
-    public async Task A_silent_replica_is_still_avoided_while_another_one_returns_errors() =>
-        (await CountCallsAsync(silentReplicas: 1, _ => new(HttpStatusCode.NotFound)))[1].ShouldBe(0);
-
     [Fact]
     public async Task The_list_is_read_before_the_first_call()
     {
@@ -245,130 +222,6 @@ public sealed class DiscoveryTests
         else IPAddress.Parse(address.DnsSafeHost).ShouldNotBeOneOf(IPAddress.Any, IPAddress.IPv6Any);
     }
 
-    [Fact]
-    public async Task An_occasional_404_does_not_send_calls_to_silent_replicas() =>
-        (await CountCallsAsync(silentReplicas: 2, call => new(call % 5 == 0 ? HttpStatusCode.NotFound : HttpStatusCode.OK)))
-            .ShouldBe([60, 0, 0]);
-
-    [Fact]
-    public async Task A_replica_that_fails_on_one_slow_route_does_not_get_the_calls_of_those_that_serve_it() =>
-        (await CountCallsAsync(silentReplicas: 2, call => new(call % 4 == 1 ? HttpStatusCode.NotFound : HttpStatusCode.OK), areSlow: true))
-            .First().ShouldBeInRange(20, 21);
-
-    [Theory]
-    [InlineData(HttpStatusCode.InternalServerError, 5, false)]
-    [InlineData(HttpStatusCode.NotFound, 1, false)]
-    [InlineData(HttpStatusCode.NotFound, 5, true)]
-    public async Task One_silent_replica_is_avoided_although_all_others_return_errors(HttpStatusCode error, int every, bool areSlow) =>
-        (await CountCallsAsync(silentReplicas: 1, call => new(call % every == 0 ? error : HttpStatusCode.OK), areSlow, failsLast: true))
-            .ShouldBe([30, 0, 30]);
-
-    [Fact]
-    public async Task A_silent_replica_keeps_its_share_if_all_others_return_only_server_errors() =>
-        (await CountCallsAsync(silentReplicas: 1, _ => new(HttpStatusCode.InternalServerError), failsLast: true))[1]
-            .ShouldBeInRange(19, 21);
-
-    [Theory]
-    [InlineData(true, 0)]
-    [InlineData(false, 10)]
-    public async Task A_timeout_does_not_send_all_calls_to_a_replica_that_returns_only_server_errors(bool timesOut, int seconds) =>
-        (await CountCallsAsync(
-            silentReplicas: 2, _ => new(HttpStatusCode.ServiceUnavailable), timesOut: timesOut, silence: TimeSpan.FromSeconds(seconds)))
-            .First().ShouldBeInRange(20, 21);
-
-    [Theory]
-    [InlineData("14", 20)] // UNAVAILABLE
-    [InlineData("2", 20)] // UNKNOWN, for an exception in the service
-    [InlineData("5", 60)] // NOT_FOUND
-    public async Task A_timeout_sends_all_calls_to_a_gRPC_replica_only_if_its_errors_are_the_callers(string status, int calls) =>
-        (await CountCallsAsync(silentReplicas: 2, _ => new() { Headers = { { "grpc-status", status } } }, timesOut: true))
-            .First().ShouldBeInRange(calls, calls + 1);
-
-    [Theory]
-    [InlineData(true, 2)]
-    [InlineData(false, 2)]
-    [InlineData(false, 8)]
-    public async Task Hung_replicas_are_avoided_while_an_overloaded_one_still_serves_some_calls(bool isGrpc, int servesEvery) =>
-        (await CountCallsAsync(silentReplicas: 2, timesOut: true, respond: call => call % servesEvery == 1 ? new()
-            : isGrpc ? new() { Headers = { { "grpc-status", "14" } } }
-            : new(HttpStatusCode.ServiceUnavailable))).ShouldBe([60, 0, 0]);
-
-    [Fact]
-    public async Task Replicas_whose_callers_have_timed_out_are_avoided_although_the_other_one_returns_errors() =>
-        (await CountCallsAsync(silentReplicas: 2, _ => new(HttpStatusCode.NotFound), timesOut: true)).ShouldBe([60, 0, 0]);
-
-    [Theory]
-    [InlineData(9, 20)]
-    [InlineData(10, 60)]
-    public async Task Replicas_that_stay_silent_for_ten_seconds_are_avoided_although_the_other_one_returns_errors(int seconds, int calls) =>
-        (await CountCallsAsync(silentReplicas: 2, _ => new(HttpStatusCode.NotFound), silence: TimeSpan.FromSeconds(seconds)))
-            .First().ShouldBeInRange(calls, calls + 1);
-
-    /// <summary>
-    /// Makes 60 calls to three fake replicas. The first responds as given, and the next ones count as silent. With
-    /// <paramref name="failsLast"/>, the last responds as the first does two calls later. With <paramref name="timesOut"/>, a call to each
-    /// is cancelled first.
-    /// </summary>
-    private static async Task<int[]> CountCallsAsync(
-        int silentReplicas, Func<int, HttpResponseMessage> respond, bool areSlow = false, bool failsLast = false, bool timesOut = false,
-        TimeSpan silence = default)
-    {
-        string[] urls = [.. Enumerable.Range(0, 3).Select(_ => $"http://{Loopback.FreeAddress()}")];
-        await using var served = await ServedNode.StartAsync();
-        await served.Store.PutAsync("services/shop/all", string.Join(' ', urls)).InTime();
-        await using var app = await Replica.StartAsync(served.Connection, builder => builder.Services.AddQuorumDiscovery());
-        await WaitForAsync(app, "http://shop", urls);
-        var calls = new int[3];
-        var time = new ManualTime();
-        time.Advance(TimeSpan.FromHours(1));
-        var reachability = new ReplicaHealthTable { Time = time };
-        CancellationTokenSource? timeout = null;
-        using var resolver = ReplicaHandler.CreateResolver(app.Get<IServiceDiscoveryHttpMessageHandlerFactory>());
-        using var http = new HttpClient(new ReplicaHandler(new(resolver), reachability, app.Services)
-        {
-            InnerHandler = new FakeReplicas(url =>
-            {
-                var index = Array.IndexOf(urls, url.GetLeftPart(UriPartial.Authority));
-                if (timeout is not null)
-                {
-                    if (index > 0) reachability.Of(url).MarkSuspect(isUnreachable: false);
-                    timeout.Cancel();
-                    throw new OperationCanceledException();
-                }
-
-                calls[index]++;
-                return index == 0 || (index == 2 && failsLast) ? respond(calls[index] + index) : new();
-            }),
-        });
-        foreach (var _ in timesOut ? urls : [])
-        {
-            using (timeout = new())
-                await Should.ThrowAsync<OperationCanceledException>(() => http.GetAsync(new Uri("http://shop"), timeout.Token));
-        }
-
-        timeout = null;
-        foreach (var url in areSlow ? urls.Skip(1) : [])
-        {
-            using var lateResponse = new HttpResponseMessage();
-            reachability.Of(new(url)).MarkSuspect(isUnreachable: false);
-            reachability.Of(new(url)).OnResponse(lateResponse);
-        }
-
-        MarkSilent();
-        time.Advance(silence);
-        for (var i = 0; i < 60; i++)
-        {
-            MarkSilent();
-            (await http.GetAsync(new Uri("http://shop")).InTime()).Dispose();
-        }
-
-        return calls;
-
-        void MarkSilent()
-        {
-            foreach (var url in urls.Skip(1).Take(silentReplicas)) reachability.Of(new(url)).MarkSuspect(isUnreachable: false);
-        }
-    }
 
     private static Task<WebApplication> StartShopAsync(string connection, QuorumRegistrationOptions options, string name = "shop") =>
         Replica.StartAsync(connection, builder => builder.Services.AddQuorumRegistration(name, options).AddQuorumDiscovery()
@@ -380,12 +233,6 @@ public sealed class DiscoveryTests
         async () => (await app.Get<ServiceEndpointResolver>().GetEndpointsAsync(name, default)).Endpoints
             .Select(endpoint => $"{endpoint.EndPoint}".TrimEnd('/')).Order().SequenceEqual(urls.Order()),
         $"{name} has {string.Join(", ", urls)}");
-
-    private sealed class FakeReplicas(Func<Uri, HttpResponseMessage> respond) : HttpMessageHandler
-    {
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            Task.FromResult(respond(request.RequestUri!));
-    }
 
     private sealed class OneRetry : DelegatingHandler
     {

@@ -153,7 +153,7 @@ public sealed class CertificateProblemTests : IDisposable
     [Trait("Kind", "search")]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task Through_any_changes_and_restarts_only_the_newest_list_of_its_authority_decides_about_a_member(int seed)
+    public async Task Through_any_changes_and_restarts_a_member_stays_revoked(int seed)
     {
         var random = new Random(seed);
         using var second = DevelopmentCertificateAuthority.Create("second", s_start, s_start.AddDays(100));
@@ -161,22 +161,16 @@ public sealed class CertificateProblemTests : IDisposable
         if (seed % 2 == 0) _peerHost = null;
         Open();
         var isRevoked = false;
-        var newest = 0;
         for (var step = 0; step < 40; step++)
         {
             var signer = step == 0 ? _authority : new[] { _authority, _namesake, second }[random.Next(3)];
             var keepsFirst = step > 0 && random.Next(2) == 0;
-            var isOutdated = signer == second && isRevoked && random.Next(3) == 0;
-            if (signer == second && !isOutdated)
-            {
-                isRevoked = random.Next(2) == 0;
-                newest = step;
-            }
-
+            var revokes = signer == second && step > 10 && random.Next(4) == 0;
+            isRevoked |= revokes;
             var first = keepsFirst ? _authority.Certificate.ExportCertificatePem() : "";
             Write("ca", $"{second.Certificate.ExportCertificatePem()}\n{first}");
             WriteCertificate(second);
-            WriteList(signer, signer == second && isRevoked && !isOutdated ? member : null, isOutdated ? newest - 1 : step);
+            WriteList(signer, revokes ? member : null, minute: random.Next(40));
             if (random.Next(2) == 0)
             {
                 _port.Dispose();
@@ -186,8 +180,60 @@ public sealed class CertificateProblemTests : IDisposable
             await CheckAsync();
 
             (_port.Loaded.ValidateMember(member, null).Rejection is not null).ShouldBe(isRevoked);
-            _problems.All.Any().ShouldBe(isOutdated || (signer != second && (isRevoked || signer == _namesake || !keepsFirst)));
         }
+
+        isRevoked.ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(3, false)]
+    public async Task A_list_that_lacks_a_revoked_certificate_is_a_problem_only_if_it_is_older(int minute, bool isProblem)
+    {
+        using var member = _authority.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
+        WriteList(_authority, member, minute: 2);
+        Open();
+
+        WriteList(_authority, minute: minute);
+        await CheckAsync();
+
+        _problems.All.Any(problem => problem.Description.Contains("no longer has the newest CRL")).ShouldBe(isProblem);
+        _port.Loaded.ValidateMember(member, null).Rejection.ShouldNotBeNull().ShouldContain("permanent");
+    }
+
+    [Fact]
+    public async Task An_earlier_list_does_not_apply_to_a_new_authority_with_the_same_name()
+    {
+        using var member = _namesake.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
+        WriteList(_authority, member);
+        Open();
+
+        Write("ca", _namesake.Certificate.ExportCertificatePem());
+        WriteCertificate(_namesake);
+        WriteList(_namesake);
+        await CheckAsync();
+
+        _port.Loaded.ValidateMember(member, null).Rejection.ShouldBeNull();
+        _problems.All.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task An_authority_that_drops_old_entries_leaves_each_entry_in_at_most_two_saved_lists()
+    {
+        const int Days = 60, Window = 10;
+        Open();
+        var listBytes = 0;
+        for (var day = 0; day < Days; day++)
+        {
+            var list = new CertificateRevocationListBuilder();
+            foreach (var serial in Enumerable.Range(day + 1, Window)) list.AddEntry([(byte)serial]);
+            var bytes = list.Build(_authority.Certificate, day, s_start.AddDays(9), HashAlgorithmName.SHA256, null, s_start.AddHours(day));
+            listBytes = bytes.Length;
+            Write("list", PemEncoding.WriteString("X509 CRL", bytes));
+            await CheckAsync();
+        }
+
+        new FileInfo(GetFile("revoked-members").Path).Length.ShouldBeInRange(Days / Window * listBytes, 2 * Days / Window * listBytes);
     }
 
     [Theory]

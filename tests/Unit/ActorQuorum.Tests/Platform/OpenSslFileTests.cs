@@ -82,30 +82,27 @@ public sealed class OpenSslFileTests : IDisposable
 
     /// <summary>The earlier CRL revokes the member, and the later one does not. The node restarts between them.</summary>
     [SkippableTheory]
-    [InlineData("", Delta, true)]
-    [InlineData("", First, true)]
-    [InlineData("", "1.2.3.4=critical,ASN1:NULL", true)]
-    [InlineData(First, Second, true)]
-    [InlineData(Indirect, First, true)]
-    [InlineData(Indirect, "", true)]
-    [InlineData(Delta, Delta + "0", true)]
-    [InlineData(Indirect, Indirect, false)]
-    [InlineData("", "", false)]
-    [InlineData("", "1.2.3.4=ASN1:NULL", false)]
-    [InlineData(First, First, false)]
-    [InlineData(First, "", false)]
-    [InlineData(Delta, "", false)]
-    public async Task Only_a_CRL_that_is_complete_for_the_same_scope_readmits(string earlier, string later, bool staysRevoked)
+    [InlineData("", "")]
+    [InlineData("", "1.2.3.4=critical,ASN1:NULL")]
+    [InlineData(First, First)]
+    [InlineData(First, Second)]
+    [InlineData(Indirect, "")]
+    [InlineData(Delta, "")]
+    public async Task No_later_CRL_readmits_a_certificate_but_the_documented_reset_does(string earlier, string later)
     {
         await CreateMemberAsync();
-        await _files.CreateListAsync("list", minute: 1, earlier, "1001");
+        await _files.IssueAsync("revoked", "ca", Server);
+        await _files.CreateListAsync("list", minute: 1, earlier, "1002");
         Open("member.pem", "ca.crt", "list").Dispose();
         await _files.CreateListAsync("list", minute: 2, later, "2002");
 
         using var port = Open("member.pem", "ca.crt", "list");
+        File.Delete(_files.GetPath("revoked-members"));
+        using var reset = Open("member.pem", "ca.crt", "list");
 
-        (Judge(port, "member.pem") is not null).ShouldBe(staysRevoked);
-        port.Faults.Any(fault => fault.Description.Contains("CRL", StringComparison.Ordinal)).ShouldBe(staysRevoked);
+        Judge(port, "revoked.pem").ShouldNotBeNull().ShouldContain("a revocation is permanent");
+        port.Faults.ShouldBeEmpty();
+        Judge(reset, "revoked.pem").ShouldBeNull();
     }
 
     [SkippableTheory]
@@ -126,64 +123,6 @@ public sealed class OpenSslFileTests : IDisposable
             Judge(port, "revoked.pem").ShouldNotBeNull().ShouldContain("revoked");
             port.Faults.ShouldBeEmpty();
         }
-    }
-
-    [SkippableFact]
-    public async Task A_newer_delta_CRL_replaces_a_delta_of_the_same_base()
-    {
-        await CreateMemberAsync();
-        await _files.CreateListAsync("base", minute: 1, "", "2001");
-        await _files.CreateListAsync("delta", minute: 2, Delta, "1001");
-        _files.Join("list", "base", "delta");
-        Open("member.pem", "ca.crt", "list").Dispose();
-        await _files.CreateListAsync("delta", minute: 3, Delta, "2002");
-        _files.Join("list", "base", "delta");
-
-        using var port = Open("member.pem", "ca.crt", "list");
-
-        Judge(port, "member.pem").ShouldBeNull();
-        port.Faults.ShouldBeEmpty();
-    }
-
-    [SkippableFact]
-    public async Task A_new_base_and_delta_replace_a_delta_that_has_its_own_distribution_point()
-    {
-        await CreateMemberAsync();
-        await CreateBaseAndDeltaAsync(number: 1, revokedInDelta: "1001");
-        Open("member.pem", "ca.crt", "list").Dispose();
-        await CreateBaseAndDeltaAsync(number: 3, revokedInDelta: "2002");
-
-        using var port = Open("member.pem", "ca.crt", "list");
-
-        Judge(port, "member.pem").ShouldBeNull();
-        port.Faults.ShouldBeEmpty();
-
-        async Task CreateBaseAndDeltaAsync(int number, string revokedInDelta)
-        {
-            await _files.CreateListAsync("base", minute: number, $"2.5.29.20=ASN1:INTEGER:{number}\n{First}", "2001");
-            await _files.CreateListAsync("delta", number + 1, $"2.5.29.27=critical,ASN1:INTEGER:{number}\n{Second}", revokedInDelta);
-            _files.Join("list", "base", "delta");
-        }
-    }
-
-    [SkippableTheory]
-    [InlineData(First)]
-    [InlineData(Partition + "delta")]
-    public async Task A_delta_CRL_that_has_lost_its_base_does_not_readmit_beside_another_partition(string deltaPoint)
-    {
-        await CreateMemberAsync();
-        await _files.CreateListAsync("base", minute: 1, $"2.5.29.20=ASN1:INTEGER:1\n{First}");
-        await _files.CreateListAsync("delta", minute: 2, $"{Delta}\n{deltaPoint}", "1001");
-        _files.Join("list", "base", "delta");
-        Open("member.pem", "ca.crt", "list").Dispose();
-        await _files.CreateListAsync("other", minute: 3, $"2.5.29.20=ASN1:INTEGER:5\n{Second}", "2002");
-        await _files.CreateListAsync("delta", minute: 4, $"2.5.29.27=critical,ASN1:INTEGER:3\n{deltaPoint}");
-        _files.Join("list", "other", "delta");
-
-        using var port = Open("member.pem", "ca.crt", "list");
-
-        Judge(port, "member.pem").ShouldNotBeNull().ShouldContain("revoked");
-        port.Faults.ShouldNotBeEmpty();
     }
 
     [SkippableFact]

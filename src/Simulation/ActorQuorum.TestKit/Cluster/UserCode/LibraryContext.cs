@@ -22,8 +22,6 @@ internal sealed class LibraryContext(UserProcess process, ClientLink link, Simul
 
     public override TimeProvider UrgentTime => urgent.Clock;
 
-    public override TimeSpan PoolStall => process.Process.PoolStall;
-
     public override string ProcessName => process.Name;
 
     public ILockObserver Locks => process.Calls;
