@@ -34,6 +34,8 @@ internal static class EndpointServices
 
         public LostKeys.LostKeysClient LostKeys => new(node.Calls);
 
+        public Revisions.RevisionsClient Revisions => new(node.Calls);
+
         public Server.Etcd.Wire.Auth.AuthClient Auth => new(node.Calls);
     }
 }

@@ -11,6 +11,7 @@ namespace ActorQuorum.Cli.Mirrors;
 /// <item>Check that the target has authentication if the source has.</item>
 /// <item>Copy the source at one revision, and verify the target against it.</item>
 /// <item>Check that the source has not changed since, except for expired leases.</item>
+/// <item>Make the target skip revisions, so that its fencing tokens exceed the source's.</item>
 /// <item>Grant the source's leases in the target, which has had none so far, and attach them to their keys. Keys whose leases have expired
 /// are deleted.</item>
 /// <item>Record in the state file that the mirror has finished, so that it never writes to the target again.</item>
@@ -27,6 +28,7 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
     private readonly ConcurrentDictionary<long, long> _renewedAt = [];
     private long _expiredKeys;
     private long _leasedKeys;
+    private bool _hasSkippedRevisions;
 
     /// <summary>Copies the remaining changes, verifies the target, and finishes the mirror.</summary>
     public async Task FinishAsync(MirrorSide source, KeyCopier copier, SourceHistoryCheck history)
@@ -109,6 +111,7 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
 
     private async Task AttachLeasesAndFinishAsync(long revision, Func<Task> attachAsync)
     {
+        _hasSkippedRevisions = await target.TrySkipRevisionsAsync(used: revision);
         using var attached = new CancellationTokenSource();
         var renewing = KeepAliveAsync(attached.Token);
         try
@@ -180,6 +183,8 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
     private void ReportEnd()
     {
         if (_expiredKeys > 0) Console.WriteLine($"Keys deleted afterwards because their lease ended in the source: {_expiredKeys}.");
+        if (!_hasSkippedRevisions)
+            Console.WriteLine("The target cannot skip revisions, so its fencing tokens can be lower than the source's.");
         Console.WriteLine("Start the clients on the target now, because its leases can expire. Revisions and users were not copied.");
     }
 }

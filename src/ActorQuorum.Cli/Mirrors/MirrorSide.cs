@@ -113,6 +113,20 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         }
     }
 
+    /// <summary>Makes the cluster skip revisions beyond <paramref name="used"/>. Returns false if it cannot, as with etcd.</summary>
+    public async Task<bool> TrySkipRevisionsAsync(long used)
+    {
+        try
+        {
+            await CallAsync((node, options) => node.Revisions.SkipAsync(new() { Used = used }, options));
+            return true;
+        }
+        catch (CommandFailedException e) when (e.InnerException is CallFailedException { LacksMethod: true })
+        {
+            return false;
+        }
+    }
+
     /// <summary>Whether authentication is enabled.</summary>
     public async Task<bool> HasAuthenticationAsync()
     {

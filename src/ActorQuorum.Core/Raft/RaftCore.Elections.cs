@@ -60,8 +60,6 @@ internal sealed partial class RaftCore
 
     private void OnRequestVote(RequestVote request)
     {
-        // The request can prove that this member's files were only moved and lack nothing, so that they no longer count as a copy.
-        ConfirmMove(request);
         if (HasActiveLeader && !request.IsTransfer)
         {
             SendVoteReply(request, isGranted: false);

@@ -73,20 +73,13 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Whether the election must not succeed yet, because it relies on a copy, which may have forgotten an acknowledged entry that only an
-    /// absent voter still has. The election may succeed in any of three cases:
-    /// <list type="number">
-    /// <item>The supporters are a majority even without the copies that no operator has confirmed.</item>
-    /// <item>The operator is moving the whole cluster to new disks, and the supporting copies alone are a majority.</item>
-    /// <item>All voters support the candidate.</item>
-    /// </list>
+    /// absent voter still has. The election succeeds if the supporters are a majority even without the copies that no operator has
+    /// confirmed, or if all voters support the candidate.
     /// </summary>
     private bool DependsOnCopy()
     {
         if (!IsCopy && _copies.Count == 0) return false;
-        var members = _memberships.Latest;
-        return !members.IsQuorum(id => HasGranted(id) && !RunsOnUnconfirmedCopy(id))
-            && !(_options.IsMoving && members.IsQuorum(id => HasGranted(id) && RunsOnCopy(id)))
-            && !OtherVoters().All(HasGranted);
+        return !_memberships.Latest.IsQuorum(id => HasGranted(id) && !RunsOnUnconfirmedCopy(id)) && !OtherVoters().All(HasGranted);
     }
 
     /// <summary>
@@ -108,16 +101,6 @@ internal sealed partial class RaftCore
     private bool RunsOnCopy(MemberId id) => id == Self ? IsCopy : _copies.ContainsKey(id);
 
     private bool RunsOnUnconfirmedCopy(MemberId id) => RunsOnCopy(id) && !(id == Self ? _options.IsCopyConfirmed : _copies[id]);
-
-    /// <summary>
-    /// Stops treating the data directory as a copy if its files were merely moved, as when an operator stops a member, moves its files to a
-    /// new disk and starts it again. A matching restart ID from a peer proves this: no process of this member ran between the one that
-    /// closed the files and this one.
-    /// </summary>
-    private void ConfirmMove(RequestVote request)
-    {
-        if (request.RestartId == _options.RestartId) IsCopy = false;
-    }
 
     /// <summary>
     /// Stops treating the data directory as a copy once it durably has a committed entry of the current term, which follows all committed

@@ -38,19 +38,7 @@ internal sealed record RaftOptions
     /// </summary>
     public bool IsCopyConfirmed { get; init; }
 
-    /// <summary>
-    /// Lets a member prove that its files were moved intact, rather than copied earlier. It is the XOR of two random process IDs: that of
-    /// the process that closed the data directory, and that of this process. A peer computes the same value from the last two processes of
-    /// this member that it saw, so a match means that no other process ran in between. Null unless the directory was closed cleanly.
-    /// </summary>
-    public ulong? RestartId { get; init; }
-
-    /// <summary>
-    /// Whether the operator is moving the whole cluster to copied directories, so that a majority of copies may elect a leader.
-    /// </summary>
-    public bool IsMoving { get; init; }
-
-    /// <summary>Whether the members bootstrap their cluster from a backup, whose original cluster may have continued.</summary>
+    /// <summary>Whether the members bootstrap from a backup or an etcd snapshot, whose original cluster may have continued.</summary>
     public bool IsSeededFromBackup { get; init; }
 
     /// <summary>

@@ -229,10 +229,6 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
             peer?.HeartbeatSent(heartbeat.Round, now);
             message = _revisionStamper.AddTo(heartbeat, now);
         }
-        else if (message is RequestVote request)
-        {
-            message = request with { RestartId = replica.Peers.GetRestartId(request.To, core.Membership) };
-        }
 
         var wasSent = replica.Peers.Send(message);
         peer?.RecordSend(wasSent);

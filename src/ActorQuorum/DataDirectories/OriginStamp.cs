@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
@@ -30,10 +29,7 @@ internal sealed class OriginStamp
     private bool _isClosed;
 
     /// <summary>Checks whether the directory is a copy, and renews the stamp if it is not.</summary>
-    /// <remarks>
-    /// The stamp's first line has the directory's incarnation (unique ID) and the file's creation time. After a clean stop, a second line
-    /// has the ID of the process.
-    /// </remarks>
+    /// <remarks>The stamp's first line has the directory's incarnation (unique ID) and the file's creation time.</remarks>
     public OriginStamp(string root, ulong incarnation)
     {
         Path = System.IO.Path.Combine(root, "origin");
@@ -44,9 +40,6 @@ internal sealed class OriginStamp
         if (hasMismatch && !isMarked) HintFile.TryWrite(_files, _markerPath, _prefix, isDurable: true);
         IsCopy = hasMismatch || isMarked;
         IsCopyConfirmed = isMarked && !hasMismatch;
-        if (ReadLines() is [_, var processText] && ulong.TryParse(processText, CultureInfo.InvariantCulture, out var process)
-            && process != 0)
-            ClosedByProcess = process;
         if (!IsCopy) Renew();
     }
 
@@ -61,18 +54,12 @@ internal sealed class OriginStamp
     /// </summary>
     public bool IsCopyConfirmed { get; }
 
-    /// <summary>The ID of the process that closed the directory cleanly before this start, or null.</summary>
-    public ulong? ClosedByProcess { get; }
-
-    /// <summary>
-    /// Renews the stamp for the last time unless the directory is a copy, and records which process has closed the directory.
-    /// </summary>
-    public void Close(ulong process)
+    /// <summary>Renews the stamp for the last time unless the directory is a copy.</summary>
+    public void Close()
     {
         lock (_gate)
         {
-            // In the stored format, the process ID has no final newline.
-            if (!IsCopy) Renew(process.ToString(CultureInfo.InvariantCulture));
+            if (!IsCopy) Renew();
             _isClosed = true;
         }
     }
@@ -81,7 +68,7 @@ internal sealed class OriginStamp
     /// Recreates the stamp, which marks the directory as the original. No flush is needed, because a missing or partial stamp also counts
     /// as the original.
     /// </summary>
-    public void Renew(string lastLine = "")
+    public void Renew()
     {
         using var held = _gate.EnterScope();
         if (_isClosed) return;
@@ -98,7 +85,7 @@ internal sealed class OriginStamp
             }
 
             using (var file = _files.Open(Path, create: true))
-                file.Append(Encoding.ASCII.GetBytes(GetExpectedText() is { } text ? $"{text}\n{lastLine}" : ""));
+                file.Append(Encoding.ASCII.GetBytes(GetExpectedText() is { } text ? $"{text}\n" : ""));
 
             // Outside Linux, a file system may report the time of the last write as the creation time. Every start would then look like a
             // copy, so go without a stamp.
@@ -111,9 +98,8 @@ internal sealed class OriginStamp
     }
 
     private bool HasCreationTimeMismatch() =>
-        ReadLines() is [var text, _] && text.StartsWith(_prefix, StringComparison.Ordinal) && text != GetExpectedText();
-
-    private string[]? ReadLines() => HintFile.Read(_files, Path)?.Split('\n');
+        HintFile.Read(_files, Path)?.Split('\n') is [var text, _]
+        && text.StartsWith(_prefix, StringComparison.Ordinal) && text != GetExpectedText();
 
     private string? GetExpectedText() => FileIdentity.FindCreationTime(Path) is { } creationTime ? $"{_prefix}{creationTime:x16}" : null;
 }

@@ -1,12 +1,15 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Checks;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 using Google.Protobuf;
 
@@ -51,6 +54,15 @@ public sealed partial class QuorumNode : IServedNode
         NodeDiagnostics.Collect(_instance.Actors.Replica, _services.Files, _backups?.Age, _certificates.Expirations);
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);
+
+    /// <summary>Skips revisions as after a move, and in any case beyond a revision that another cluster has used.</summary>
+    internal ValueTask<CommandResult> SkipRevisionsAsync(long used, CancellationToken cancellationToken)
+    {
+        var skip = new FreshNumbers(_services.Time.GetUtcNow()).SkipWhileRunning(Math.Max(used, Status.Revision));
+        skip = (skip with { Target = skip.ApplyTo(used) }).MarkAsMove();
+        var command = Copy(SkipRevisionsCommand.Encode(skip), WriteEnvelope.NumberBytes);
+        return _instance.AskAsync(new(RequestKind.Command, command, cancellationToken) { IsFromNode = true });
+    }
 
     /// <summary>
     /// Exports a snapshot that contains all acknowledged writes. It makes a linearizable read first, because a partitioned member would

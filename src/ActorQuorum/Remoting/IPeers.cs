@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Remoting.Messages;
@@ -21,22 +20,6 @@ internal interface IPeers
 
     /// <summary>The TLS state of the peer port. Null without TLS.</summary>
     PortTls? Tls => null;
-
-    /// <summary>
-    /// The random ID that this process has chosen at its start (<see cref="MessageHeader.Process"/>), by which other members detect a
-    /// restart.
-    /// </summary>
-    ulong Process => 0;
-
-    /// <summary>
-    /// Returns an ID for a member's latest restart: the XOR of the member's last two process IDs that this node has seen. A member that
-    /// starts on a copied data directory computes the same XOR from its own ID and that of the process that last used the directory. A
-    /// match shows that the member did not run in between, so the copy is up to date.
-    /// </summary>
-    /// <returns>
-    /// Zero if this node cannot vouch for that, because other members may have formed a quorum without it between the two processes.
-    /// </returns>
-    ulong GetRestartId(MemberId member, Membership members) => 0;
 
     /// <summary>Sends a Raft message to the ElectionActor of its receiver.</summary>
     /// <returns>False if the message definitely was not sent.</returns>

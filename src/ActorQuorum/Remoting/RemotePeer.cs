@@ -66,18 +66,6 @@ internal sealed class RemotePeer
         set => Volatile.Write(ref _process, value);
     }
 
-    /// <summary>The IDs of the member's last two processes that have sent a message. A lost connection does not clear them.</summary>
-    public (ulong Previous, ulong Latest) HeardProcesses { get; set; }
-
-    /// <summary>The timestamp of the member's last message.</summary>
-    public long HeardAt { get; set; }
-
-    /// <summary>The timestamp of the last message from the member's previous process.</summary>
-    public long PreviousHeardAt { get; set; }
-
-    /// <summary>The timestamp at which the last connection was lost, or zero.</summary>
-    public long LostAt { get; set; }
-
     /// <summary>
     /// The highest feature level that the member supports, according to its last message. Zero if no message has arrived since the
     /// connection was last lost.

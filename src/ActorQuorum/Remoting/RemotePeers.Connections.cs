@@ -33,7 +33,6 @@ internal sealed partial class RemotePeers
         }
 
         if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
-        peer.HeardAt = _options.Time.GetTimestamp();
         peer.TakesBackups = header.TakesBackups;
         if (isFromLeader) _options.OnLeaderAuthPosition?.Invoke(header.LastAuthPosition);
         if (!peer.IsConnected && peer.LoggedAsConnected == false && header.Contact is { } contact) CompareAddresses(peer, contact);
@@ -115,9 +114,6 @@ internal sealed partial class RemotePeers
         {
             if (peer.Process != 0 && peer.Process != process) ReportLost(peer);
             peer.Process = process;
-            if (peer.HeardProcesses.Latest == process) return;
-            peer.HeardProcesses = (peer.HeardProcesses.Latest, process);
-            peer.PreviousHeardAt = peer.HeardAt;
         }
     }
 
@@ -153,7 +149,6 @@ internal sealed partial class RemotePeers
     private void OnLost(RemotePeer peer, string reason)
     {
         var wasConnected = peer.IsConnected;
-        if (wasConnected) peer.LostAt = _options.Time.GetTimestamp();
         (peer.IsConnected, peer.Process, peer.SupportedLevel) = (false, 0, 0);
 
         // Notify only after clearing IsConnected, so that the NodeActor does not retry its requests over the lost connection.

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
@@ -20,12 +19,6 @@ namespace ActorQuorum.Remoting;
 internal sealed partial class RemotePeers : IPeers
 {
     private static readonly TimeSpan s_closeDelay = TimeSpan.FromSeconds(1);
-
-    /// <summary>
-    /// A tolerance for comparing timestamps. After this process has been paused, old messages and lost connections are reported together,
-    /// in any order.
-    /// </summary>
-    private static readonly TimeSpan s_reorderingMargin = TimeSpan.FromMilliseconds(250);
 
     private readonly ConcurrentDictionary<MemberId, RemotePeer> _peers = new();
     private readonly ExtendedActorSystem _system;
@@ -135,25 +128,6 @@ internal sealed partial class RemotePeers : IPeers
     public string? GetDialledAddress(MemberId member) => _peers.TryGetValue(member, out var peer) ? Format(peer.Address) : null;
 
     public bool? TakesBackups(MemberId member) => _peers.GetValueOrDefault(member)?.TakesBackups;
-
-    public ulong Process => _options.Process;
-
-    public ulong GetRestartId(MemberId member, Membership members)
-    {
-        lock (_gate)
-        {
-            if (!_peers.TryGetValue(member, out var peer)) return 0;
-
-            // Between its two processes, the member may have run unseen by this node and formed a quorum with others. Assume that each
-            // other member could have taken part, unless it was already down when the previous process was last heard from.
-            var mayHaveHadQuorum = members.IsQuorum(id => id == member || (id != _options.Self && !IsDownSince(id, peer.PreviousHeardAt)));
-            return mayHaveHadQuorum ? 0 : peer.HeardProcesses.Previous ^ peer.HeardProcesses.Latest;
-        }
-
-        bool IsDownSince(MemberId id, long timestamp) =>
-            _peers.GetValueOrDefault(id) is { IsConnected: false } other
-            && _options.Time.GetElapsedTime(other.LostAt, timestamp) > s_reorderingMargin;
-    }
 
     public int? GetSupportedLevel(MemberId member) =>
         _peers.GetValueOrDefault(member) is { IsConnected: true, SupportedLevel: > 0 and var level } ? level : null;

@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform;
@@ -170,16 +171,8 @@ internal sealed class Replica(
         IsJoining = identity.IsJoining || storage.IsReset,
         IsCopy = IsCopy,
         IsCopyConfirmed = OriginStamp is { IsCopyConfirmed: true },
-        // The XOR of the IDs of this process and of the one that closed the directory. If a peer saw the same two processes in a row, this
-        // member did not run in between, so a copied directory is up to date.
-        RestartId = OriginStamp?.ClosedByProcess ^ peers.Process,
-        // Setting peers.dial signals that the operator is moving the whole cluster to copied directories.
-        IsMoving = options.PeerDialAddresses.Count > 0,
-
-        // A seed is the snapshot from which a restored cluster bootstraps. Restoring a backup raises the term to at least MinRestoredTerm.
-        // An import from etcd keeps its low term, and so does not count as a backup, whose revision would have to jump ahead.
-        IsSeededFromBackup = storage.Durable.Snapshot.IsSeed && storage.Durable.Snapshot.Term >= RollbackFence.MinRestoredTerm,
-        RollbackFence = new RollbackFence(time, ElectionLogger),
+        IsSeededFromBackup = storage.Durable.Snapshot.IsSeed,
+        RollbackFence = CreateRollbackFence(time),
         Contact = ToContact(identity.Self),
         Contacts = identity.IsJoining ? [] : [.. identity.Members.Select(member => new Newcomer(member.Id, ToContact(member)))],
         Heartbeat = options.Election.Heartbeat,
@@ -221,5 +214,17 @@ internal sealed class Replica(
         var peer = HostAndPort.IsWildcard(member.PeerAddress) ? "" : member.PeerAddress;
         var contact = new MemberContact(member.Name, peer, member.ClientAddress);
         return contact.IsWithinBounds ? contact : MemberContact.Unknown;
+    }
+
+    private RollbackFence CreateRollbackFence(TimeProvider time)
+    {
+        // A candidate has not applied its log yet, which can contain an earlier skip.
+        var logged = FreshNumbers.FindReachedRevision(View.State.View.Revision, storage.Durable.Entries);
+
+        // A seed is the snapshot from which a restored cluster bootstraps. Restoring a backup raises its term, and an import does not.
+        return new(time, () => Math.Max(logged, View.State.View.Revision), ElectionLogger)
+        {
+            IsImportedFromEtcd = storage.Durable.Snapshot is { IsSeed: true } seed && seed.Term < RollbackFence.MinRestoredTerm,
+        };
     }
 }

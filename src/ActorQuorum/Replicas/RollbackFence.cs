@@ -14,15 +14,10 @@ namespace ActorQuorum.Replicas;
 /// Clients and members of every release read a term of at least <see cref="MinRestoredTerm"/> as "created by a restore or a recovery".
 /// A cluster that was only copied must stay below that term, so its clock counts seconds since 2020 instead of milliseconds since 1970.
 /// </remarks>
-internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollbackFence
+internal sealed class RollbackFence(TimeProvider time, Func<long> getRevision, ILogger logger) : IRollbackFence
 {
     /// <summary>The number of terms to skip if the clock is implausible, or is behind the current term by more than this.</summary>
     private const long TermsWithoutClock = 10_000;
-
-    /// <summary>
-    /// The number of revisions to skip if the current revision is ahead of the clock. The clock catches up with that in 17 minutes.
-    /// </summary>
-    private const long RevisionsAheadOfClock = 1_000_000_000;
 
     /// <summary>Keeps a copied cluster's clock-based term below <see cref="MinRestoredTerm"/>.</summary>
     private const long MaxSeconds = 900_000_000;
@@ -30,6 +25,9 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
     private static readonly DateTimeOffset s_clockStart = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     public static long MinRestoredTerm => FreshNumbers.WithoutClock.Term.Fallback;
+
+    /// <summary>Whether the cluster began with an etcd snapshot, which is often a planned migration that loses no writes.</summary>
+    public bool IsImportedFromEtcd { get; init; }
 
     public long GetNextTerm(long currentTerm)
     {
@@ -51,11 +49,7 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
     {
         logger.LogInformation(
             "The cluster skips revisions so that fencing tokens keep rising, because its data directories were copied or restored");
-        var skip = new FreshNumbers(time.GetUtcNow()).Revision;
-
-        // The target comes from the clock, and is zero if the clock is implausible. The fallback is added if the revision is already beyond
-        // the target.
-        if (skip.Target > 0) skip = skip with { Fallback = RevisionsAheadOfClock };
-        return SkipRevisionsCommand.Encode(mayBeMove ? skip.MarkAsMove() : skip);
+        var skip = new FreshNumbers(time.GetUtcNow()).SkipWhileRunning(getRevision());
+        return SkipRevisionsCommand.Encode(mayBeMove || IsImportedFromEtcd ? skip.MarkAsMove() : skip);
     }
 }

@@ -93,6 +93,9 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>Whether a follower forwarded the request to this node. A request is never forwarded twice.</summary>
     public bool IsForwarded { get; init; }
 
+    /// <summary>Whether the node itself has created the command, which may then be of a kind that applications cannot propose.</summary>
+    public bool IsFromNode { get; init; }
+
     /// <summary>Whether the caller has cancelled. A cancellation can overtake a request that is still in the inbox.</summary>
     public bool IsCancelled { get; set; }
 

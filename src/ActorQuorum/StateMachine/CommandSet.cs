@@ -73,8 +73,8 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
             return Rejection.UnknownCommand.At(0);
 
         // An application must not propose these commands. Only the node itself adds them to the log.
-        if (kind is CommandKind.SkipRevisions or CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.CompactJournals
-            or CommandKind.CompactPast or CommandKind.Outcomes || (kind == CommandKind.PutBatch && !isFromMember))
+        if (kind is CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.CompactJournals or CommandKind.CompactPast
+            or CommandKind.Outcomes || (kind is CommandKind.PutBatch or CommandKind.SkipRevisions && !isFromMember))
             return Rejection.UnknownCommand.At(0);
         if (kind != CommandKind.Process) return null;
         if (ProcessFields.Read(request, out var fields) is { } rejection) return rejection.At(0);

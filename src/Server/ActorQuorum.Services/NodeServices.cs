@@ -145,11 +145,12 @@ internal sealed class NodeServices : IDisposable
         registry.Add(
             new CallService(streamed, Access, Startup, DrainGate, _host.Budget, Clients, _host.Stopping), Etcd.Wire.Calls.BindService);
 
-        // Operator tools: dumping the Raft state, making this node a single-node cluster ("solo"), and discarding keys whose values are
-        // lost.
+        // Operator tools: dumping the Raft state, making this node a single-node cluster ("solo"), discarding keys whose values are
+        // lost, and skipping revisions.
         registry.Add(new DebugService(_node), Debug.Wire.Debug.BindService);
         registry.Add(new SoloService(_node), Solo.Wire.Solo.BindService);
         registry.Add(new LostKeyService(_node), Solo.Wire.LostKeys.BindService);
+        registry.Add(new RevisionService(_node), Solo.Wire.Revisions.BindService);
     }
 
     public void Dispose()

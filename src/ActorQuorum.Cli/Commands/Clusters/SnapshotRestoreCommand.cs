@@ -127,7 +127,7 @@ internal sealed class SnapshotRestoreCommand
         {
             var (header, identity) = restore.RestoreInitialMember(file, path);
             PrintOrigin(options, header);
-            Console.WriteLine("Its revision and term jump ahead of the backup's. After a later restore or recovery, use --bump-revision.");
+            Console.WriteLine(RevisionBumpNotice);
             PrintInitialMembers(options, identity);
         }
         else
@@ -173,8 +173,7 @@ internal sealed class SnapshotRestoreCommand
             Keys: {view.Keys.Live}. Leases: {view.Keys.Leases.Count}. Users: {view.Auth.Users.Count}. Roles: {view.Auth.Roles.Count}.
             Authentication is {(view.Auth.IsEnabled ? "enabled" : "disabled")}.
             """);
-        if (restore.Change.Bump > 0) Print($"It continues at revision {snapshot.Store.Revision}.");
-        else Console.WriteLine("If etcd accepted writes after the snapshot, use --bump-revision, so that no revision is used twice.");
+        Console.WriteLine("Its revision jumps ahead at the first election, so that fencing tokens keep increasing.");
         PrintInitialMembers(options, identity);
     }
 

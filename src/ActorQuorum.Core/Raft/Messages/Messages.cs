@@ -22,15 +22,7 @@ internal abstract record RaftMessage(int Group, MemberId From, MemberId To, long
 internal sealed record RequestVote(
     int Group, MemberId From, MemberId To, long Term, ulong Incarnation,
     long LastLogIndex, long LastLogTerm, bool IsPreVote, bool IsTransfer)
-    : RaftMessage(Group, From, To, Term, Incarnation)
-{
-    /// <summary>
-    /// Identifies the receiver's last restart as the sender observed it (<see cref="RaftOptions.RestartId"/>), or zero. A receiver whose
-    /// data directory was copied compares it with its own value. A match proves that no process ran between the copy and this start, so the
-    /// copy lacks nothing.
-    /// </summary>
-    public ulong RestartId { get; init; }
-}
+    : RaftMessage(Group, From, To, Term, Incarnation);
 
 /// <summary>The reply to <see cref="RequestVote"/>. <paramref name="RequestTerm"/> echoes the term of the request.</summary>
 internal sealed record RequestVoteReply(

@@ -223,7 +223,8 @@ internal sealed class RequestRouter(
 
     private void AcceptCommand(Request request)
     {
-        var rejection = replica.Store.Commands.Validate(request.Payload, out var processor, isFromMember: request.IsForwarded);
+        var isFromMember = request.IsForwarded || request.IsFromNode;
+        var rejection = replica.Store.Commands.Validate(request.Payload, out var processor, isFromMember);
         request.Processor = processor;
         if (rejection is null) Batcher.Add(request);
         else request.ReplyTo.Respond(rejection);

@@ -118,7 +118,8 @@ internal sealed class OfflineNodeStore : IDisposable
             Era = Identity.Era + 1,
             IsReset = false,
         };
-        ReadOnlyMemory<byte> skip = SkipRevisionsCommand.Encode(new FreshNumbers(now).Revision);
+        var revision = FreshNumbers.FindReachedRevision(stored.Snapshot.Revision, stored.Durable.Entries);
+        var skip = SkipRevisionsCommand.Encode(new FreshNumbers(now).SkipFrom(revision));
         var values = (discarded ?? []).Select(key => (key.Version.Key, key.Version.ModRevision));
         var discardCommands = DiscardValuesCommand.Split(DiscardValuesCommand.WhenNeeded, values).Select(command => command.Encode());
         try

@@ -51,7 +51,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
             store, CreateEmptyLogAfter(header.Metadata, HardState.Initial)) { SavedAt = header.Created };
         WriteOrRemove(identity, () => OfflineNodeStore.MakeSoloDirectory(
             files, options.DataDirectory, identity, _configured.Self, stored, options.Log.SegmentSizeBytes, now,
-            Change.ToCommands(store.Revision, new FreshNumbers(now, header.Created).Revision)));
+            Change.ToCommands(store.Revision, new FreshNumbers(now, header.Created).SkipFrom(store.Revision))));
         return (header, identity);
     }
 
@@ -69,12 +69,13 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         // Add the fixed amount only to a number that is below all clock-based values. A higher number comes from an earlier restore, and
         // raising it could put it ahead of the clock, so that a later restore would choose a lower number.
         var term = header.Term < FreshNumbers.Earliest.Term.Target ? numbers.Term.ApplyTo(header.Term) : header.Term;
-        NumberSkip? skip = store.Revision < FreshNumbers.Earliest.Revision.Target ? numbers.Revision : null;
+        NumberSkip? skip = store.Revision < FreshNumbers.Earliest.SkipFrom(0).Target ? numbers.SkipFrom(0) : null;
         return (header, WriteSeed(directory, store, header.Index, term, skip, hash, header.Created));
     }
 
     /// <summary>
-    /// Makes the node an initial member of a new cluster of all configured members. As in etcd, the revision is unchanged.
+    /// Makes the node an initial member of a new cluster of all configured members. The first leader then skips revisions, because etcd
+    /// may have continued after its snapshot.
     /// </summary>
     public IdentityFile RestoreInitialMember(EtcdSnapshot snapshot)
     {

@@ -14,6 +14,9 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
 {
     public Consistency Consistency { get; init; } = Consistency.Linearizable;
 
+    /// <inheritdoc cref="Request.IsFromNode"/>
+    public bool IsFromNode { get; init; }
+
     /// <summary>Completes the call as part of a batch. Null if the caller's continuation might block.</summary>
     public CompletionBatcher? Batches { get; init; }
 
@@ -77,7 +80,10 @@ internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory)
         var isFromServer = _call.Batches is not null;
 
         // OwnsHeadroom lets the node write a header into the spare bytes before the payload.
-        _sent = (actors, new(_call.Kind, _call.Consistency, _call.Payload, timeout, this) { OwnsHeadroom = true });
+        _sent = (actors, new(_call.Kind, _call.Consistency, _call.Payload, timeout, this)
+        {
+            OwnsHeadroom = true, IsFromNode = _call.IsFromNode,
+        });
         actors.Submit(_sent.Request, isFromServer);
         _cancellation = _call.CancellationToken.UnsafeRegister(static (self, token) => ((LocalRequest)self!).Cancel(token), this);
     }

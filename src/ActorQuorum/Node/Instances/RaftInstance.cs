@@ -212,7 +212,7 @@ internal sealed partial class RaftInstance
         // After a clean stop, record the last revision, which the next replay checks, and this process's ID (in the origin stamp), with
         // which a copy of the directory can prove that it is up to date.
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
-        if (!Completion.IsFaulted) Actors.Replica.OriginStamp?.Close(Actors.Replica.Peers.Process);
+        if (!Completion.IsFaulted) Actors.Replica.OriginStamp?.Close();
         _requestPool.Fail(QuorumError.OutcomeUnknown, reason.UnknownOutcomeText);
         _storage.Log.Dispose();
         _storage.Dispose();

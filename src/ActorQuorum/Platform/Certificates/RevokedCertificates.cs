@@ -80,7 +80,7 @@ internal sealed class RevokedCertificates
     /// </summary>
     public bool Contains(ChainLink link) => _lists.Exists(list => list.Contains(link) && !(IsEarlier && list.IsFromNamesakeOfIssuer(link)));
 
-    /// <summary>Returns the lists with the same CA as one list. Two CAs can share a name, so a trusted CA is recognized by its key.</summary>
+    /// <summary>Returns the lists with the same CA as one list. CAs can share a name, so a trusted one is recognized by its key.</summary>
     private static List<RevocationList> ListFromIssuerOf(
         RevocationList one, IEnumerable<RevocationList> lists, IReadOnlyList<X509Certificate2> authorities) =>
         authorities.FirstOrDefault(one.IsFrom) is { } authority

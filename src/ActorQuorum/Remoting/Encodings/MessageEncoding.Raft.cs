@@ -15,7 +15,6 @@ namespace ActorQuorum.Remoting.Encodings;
 // - Trouble: a storage fault that the follower reports.
 // - Candidacy: the follower's suitability as the next leader: its priority, its health (IsFit) and the voters that it reaches.
 // - IsCopy and IsConfirmedCopy: the voter runs on a copied data directory, and an operator has confirmed that copy.
-// - RestartId: the receiver's last restart as the sender saw it, which can prove that a copied directory is complete.
 // - Phase and View: the sender's progress in bootstrapping, and the initial members that it has stored.
 //
 // The last argument of ToEnum is the highest valid value.
@@ -34,7 +33,7 @@ internal static partial class MessageEncoding
             RequestVote m => new Wire.RequestVote
             {
                 Group = group, Term = term, LastLogIndex = (ulong)m.LastLogIndex, LastLogTerm = (ulong)m.LastLogTerm,
-                IsPreVote = m.IsPreVote, IsTransfer = m.IsTransfer, RestartId = m.RestartId,
+                IsPreVote = m.IsPreVote, IsTransfer = m.IsTransfer,
             },
             RequestVoteReply m => new Wire.RequestVoteReply
             {
@@ -86,7 +85,7 @@ internal static partial class MessageEncoding
 
     private static RequestVote FromWire(Wire.RequestVote m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation,
-        Number(m.LastLogIndex), Number(m.LastLogTerm), m.IsPreVote, m.IsTransfer) { RestartId = m.RestartId };
+        Number(m.LastLogIndex), Number(m.LastLogTerm), m.IsPreVote, m.IsTransfer);
 
     private static RequestVoteReply FromWire(Wire.RequestVoteReply m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.RequestTerm), m.IsGranted, m.IsPreVote)

@@ -39,8 +39,8 @@ public sealed record QuorumLockOptions
     } = s_defaultHolder;
 
     /// <summary>
-    /// How long locks are still renewed while the thread pool is blocked. After this time, they expire with their <see cref="TimeToLive"/>,
-    /// so that a healthy process can acquire them. A pool that keeps completing work is not blocked, however long its queue is.
+    /// How long a work item may wait for the thread pool, whether that is busy or blocked, before locks are no longer renewed. They then
+    /// expire with their <see cref="TimeToLive"/>, so that a process that can work acquires them.
     /// The default is 45 seconds. The value must be between zero and 1 day. With zero, only the thread pool renews the locks.
     /// </summary>
     public TimeSpan MaxStall

@@ -31,7 +31,7 @@ internal readonly record struct RevisionFloor(ClusterEpoch Epoch, long Revision)
 internal sealed class RollbackDetector(Session session)
 {
     /// <summary>
-    /// The smallest step between revisions that may be a deliberate jump. A leader jumps by a million revisions for each second since its
+    /// The smallest step between revisions that may be a deliberate jump. A leader jumps by this many revisions for each second since its
     /// previous jump.
     /// </summary>
     public const long MinSkippedRevisions = 100_000;

@@ -35,7 +35,7 @@ internal sealed class HostedApi : IDisposable
     [
         ServicesReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, DebugReflection.Descriptor,
         SoloReflection.Descriptor, OverviewReflection.Descriptor, WriteServiceReflection.Descriptor, HealthReflection.Descriptor,
-        LostKeysReflection.Descriptor,
+        LostKeysReflection.Descriptor, RevisionsReflection.Descriptor,
     ];
 
     private readonly IServiceProvider _services;

@@ -42,6 +42,7 @@ internal sealed class CallAccess(
         ["/actorquorum.v1.Writes"] = Rule.Data,
         ["/actorquorum.v1.Calls"] = Rule.Data,
         ["/actorquorum.v1.Overview"] = Rule.AnyUser,
+        ["/actorquorum.v1.Revisions"] = Rule.Root,
         ["/etcdserverpb.Auth"] = Rule.UserChange,
         ["/etcdserverpb.Cluster"] = Rule.MemberChange,
     }.ToFrozenDictionary(StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();

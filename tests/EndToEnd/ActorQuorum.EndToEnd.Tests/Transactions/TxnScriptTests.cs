@@ -84,7 +84,7 @@ public sealed class TxnScriptTests
     {
         Read("").ShouldBe(new TxnRequest());
         Read("\nput a b").Success.Count.ShouldBe(1);
-        Read("\n\nput a b").Failure.Count.ShouldBe(1);
+        Read("mod(\"a\") = \"0\"\n\n\nput a b").Failure.Count.ShouldBe(1);
     }
 
     [Theory]

@@ -63,15 +63,14 @@ internal static class ClusterBootstrap
         }
     }
 
-    /// <summary>A candidate needs a majority of originals, or all votes. In a move, a majority of copies is enough.</summary>
+    /// <summary>A candidate needs a majority of originals, or all votes.</summary>
     private static void CountVotes(Random random)
     {
         int[] incoming = [.. Enumerable.Range(1, random.Next(2, 6))];
         int[] outgoing = random.OneIn(3) ? [.. Enumerable.Range(random.Next(1, 4), 3)] : [];
         var members = Core.Tests.Harness.Changes.Joint(outgoing, incoming);
-        var isMoving = random.OneIn(2);
         var node = new LoneCore(
-            LoneCore.CreateOptions(random, 3) with { IsCopy = random.OneIn(3), IsMoving = isMoving },
+            LoneCore.CreateOptions(random, 3) with { IsCopy = random.OneIn(3) },
             CoreCluster.Founded(3, 1) with { Entries = [new(1, 1, EntryKind.Configuration, members.Encode())] });
         node.AwaitPreVote();
         Dictionary<int, RequestVoteReply> votes = [];
@@ -86,16 +85,15 @@ internal static class ClusterBootstrap
                 vote with { IsPreVote = !vote.IsPreVote });
             if (sent == vote) votes[(int)voter.Id.Value] = vote;
             node.Turn(new Received(sent));
-            var wins = Elects(isCopy: false) || (isMoving && Elects(isCopy: true))
-                || votes.Values.Count(v => v.IsGranted) == members.Members.Length;
+            var wins = OriginalsElect() || votes.Values.Count(v => v.IsGranted) == members.Members.Length;
             var loses = Most(incoming, v => !v.IsGranted) || Most(outgoing, v => !v.IsGranted);
             var next = role == Role.Candidate ? Role.Leader : Role.Candidate;
             Check.Equal(wins ? next : loses ? Role.Follower : role, node.Core.Role);
             if (wins) votes.Clear();
         }
 
-        bool Elects(bool isCopy) =>
-            new[] { incoming, outgoing }.All(side => side.Length == 0 || Most(side, vote => vote.IsGranted && vote.IsCopy == isCopy));
+        bool OriginalsElect() =>
+            new[] { incoming, outgoing }.All(side => side.Length == 0 || Most(side, vote => vote.IsGranted && !vote.IsCopy));
 
         bool Most(int[] side, Func<RequestVoteReply, bool> holds) =>
             side.Count(number => votes.TryGetValue(number, out var vote) && holds(vote)) > side.Length / 2;

@@ -42,6 +42,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [InlineData("/etcdserverpb.Maintenance/MoveLeader", NoUser, Denied)]
     [InlineData("/actorquorum.v1.Solo/Reset", NoUser, Denied)]
     [InlineData("/actorquorum.v1.Debug/Dump", NoUser, Denied)]
+    [InlineData("/actorquorum.v1.Revisions/Skip", NoUser, Denied)]
     [InlineData("/a.later.Service/Method", NoUser, Denied)]
     [InlineData("/etcdserverpb.Auth/UserAdd", NoUser, Denied)]
     [InlineData("/etcdserverpb.Auth/UserGrantRole", NoUser, Denied)]

@@ -1,5 +1,6 @@
 using System.Net;
 using ActorQuorum.AspNetCore.Discovery;
+using ActorQuorum.Server.Tests.Clients;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.ServiceDiscovery;
@@ -8,7 +9,7 @@ using Microsoft.Extensions.ServiceDiscovery.Http;
 namespace ActorQuorum.Server.Tests.Hosting;
 
 /// <summary>Which of four fake replicas get the calls of a client that uses service discovery.</summary>
-public sealed class ReplicaChoiceTests : IAsyncLifetime
+public sealed class ReplicaChoiceTests : IAsyncLifetime, IDisposable
 {
     private readonly string[] _urls = [.. Enumerable.Range(0, 4).Select(_ => $"http://{Loopback.FreeAddress()}")];
     private readonly ManualTime _time = new();
@@ -30,10 +31,14 @@ public sealed class ReplicaChoiceTests : IAsyncLifetime
         _http = new(new ReplicaHandler(new(_resolver), new() { Time = _time }, _app.Services) { InnerHandler = new FakeReplicas(this) });
     }
 
-    public async Task DisposeAsync()
+    public void Dispose()
     {
         _http.Dispose();
         _resolver.Dispose();
+    }
+
+    public async Task DisposeAsync()
+    {
         await _app.DisposeAsync();
         await _served.DisposeAsync();
     }

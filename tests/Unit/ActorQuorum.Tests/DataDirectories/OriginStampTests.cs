@@ -18,7 +18,7 @@ public sealed class OriginStampTests : IDisposable
         var backup = File.ReadAllText(running.Path);
         Skip.If(backup.Length == 0, "The file system has no times of creation.");
         AwaitNextFileTime(running.Path);
-        running.Close(process: 1);
+        running.Close();
 
         if (isRestored) File.WriteAllText(running.Path, backup);
 
@@ -26,7 +26,7 @@ public sealed class OriginStampTests : IDisposable
         {
             var next = new OriginStamp(_folder.FullName, incarnation: 1);
             next.IsCopy.ShouldBe(isRestored);
-            next.Close(process: 2);
+            next.Close();
         }
     }
 
@@ -40,7 +40,7 @@ public sealed class OriginStampTests : IDisposable
         var backup = File.ReadAllText(original.Path);
         Skip.If(backup.Length == 0, "The file system has no times of creation.");
         AwaitNextFileTime(original.Path);
-        original.Close(process: 1);
+        original.Close();
         File.WriteAllText(original.Path, backup);
         for (var start = 0; start < 2; start++) new OriginStamp(_folder.FullName, incarnation: 1).IsCopyConfirmed.ShouldBeFalse();
         File.ReadAllText(Path.Combine(_folder.FullName, "copied")).ShouldBe("0000000000000001 ", "later releases read this file");

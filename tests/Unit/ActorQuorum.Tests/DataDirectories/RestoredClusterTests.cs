@@ -26,7 +26,12 @@ public sealed class RestoredClusterTests
         foreach (var name in s_names) await cluster.StartAsync(name);
         var leader = await cluster.LeaderAsync();
         await leader.Store.PutAsync("after", "the restore").InTime();
-        (leader.Status.ClusterId, leader.Status.Revision).ShouldBe((clusterId, 8));
+        leader.Status.ClusterId.ShouldBe(clusterId);
+
+        // etcd's snapshot ends at revision 7. A client that has seen revision 8 has seen a lost write.
+        leader.Status.Revision.ShouldBeInRange(FreshNumbers.Earliest.SkipFrom(0).Target, 100_000_000_000_000);
+        var gaps = leader.View.State.View.Gaps;
+        (gaps.InvalidatesWatchFrom(8), gaps.InvalidatesWatchFrom(9)).ShouldBe((false, true));
 
         // A second restore must not bring back the vote of the first directory.
         var lost = cluster.Nodes.First(node => node != leader).Status.Self.Name;
@@ -102,7 +107,7 @@ public sealed class RestoredClusterTests
 
             var store = new KeyValueStore();
             using var storage = LiveStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
-            (store.Revision, storage.Durable.State.Term, storage.Durable.State.Proven).ShouldBe((1_000_000_000_007, 1_000_000_003, false));
+            (store.Revision, storage.Durable.State.Term, storage.Durable.State.Proven).ShouldBe((100_000_000_007, 1_000_000_003, false));
             return Convert.ToHexString(disk.Bytes(storage.Snapshots!.Newest!.Path));
         });
 
@@ -118,7 +123,7 @@ public sealed class RestoredClusterTests
         var before = new FreshNumbers(DateTimeOffset.UtcNow);
         var store = EtcdDatabase.CreateSample().Read().Store;
         store.RaiseLevel(40, 2);
-        if (wasRecoveredBefore) store.Apply(41, SkipRevisionsCommand.Encode(before.Revision));
+        if (wasRecoveredBefore) store.Apply(41, SkipRevisionsCommand.Encode(before.SkipFrom(0)));
         var disk = new SimulatedDisk(1);
         SnapshotFixture.Write(disk, "backup/a.snap", SnapshotFixture.Head(41, term: wasRecoveredBefore ? before.Term.Target : 3), store);
         await using var cluster = new DiskCluster(3);
@@ -133,7 +138,7 @@ public sealed class RestoredClusterTests
         var revision = await leader.Store.PutAsync("after", "the restore").InTime();
 
         var later = new FreshNumbers(DateTimeOffset.UtcNow.AddMinutes(1));
-        revision.ShouldBeInRange(before.Revision.Target + 3, later.Revision.Target);
+        revision.ShouldBeInRange(before.SkipFrom(0).Target + 3, later.SkipFrom(0).Target);
         leader.Status.Term.ShouldBeInRange(before.Term.Target + 1, later.Term.Target);
     }
 

@@ -4,6 +4,7 @@ using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.DataDirectories;
@@ -11,7 +12,7 @@ namespace ActorQuorum.Tests.DataDirectories;
 /// <summary>A restored cluster continues above every revision and term that an earlier cluster can have reached.</summary>
 public sealed class RestoredNumberTests
 {
-    private const long WritesPerSecond = 500_000;
+    private const long WritesPerSecond = 90_000;
     private const long ElectionsPerSecond = 100;
     private const string Backup = "backup/a.snap";
     private static readonly DateTimeOffset s_saved = new(2026, 3, 1, 0, 0, 0, TimeSpan.Zero);
@@ -24,7 +25,7 @@ public sealed class RestoredNumberTests
 
     [Theory]
     [InlineData(1970)]
-    [InlineData(2021)]
+    [InlineData(2026)]
     [InlineData(2027)]
     [InlineData(2099)]
     [InlineData(9999)]
@@ -39,7 +40,30 @@ public sealed class RestoredNumberTests
             numbers = restored;
         }
 
-        numbers.Store.Revision.ShouldBeLessThan(1L << 53);
+        numbers.Store.Revision.ShouldBeLessThan(year == 2099 ? 1L << 53 : 100_000_000_000_000);
+    }
+
+    [Fact]
+    public void A_revision_has_at_most_14_digits_for_decades() =>
+        Restore(_original, s_saved, s_saved.AddYears(30)).Store.Revision.ShouldBeLessThan(100_000_000_000_000);
+
+    [Fact]
+    public void A_revision_of_16_digits_keeps_rising_with_the_clock()
+    {
+        _original.Store.RaiseLevel(40, 2);
+        _original.Store.Apply(41, SkipRevisionsCommand.Encode(new(s_saved.ToUnixTimeMilliseconds() * 1000, Fallback: 2)));
+
+        var restored = Restore(_original, s_saved, s_saved.AddSeconds(10));
+
+        restored.Store.Revision.ShouldBe(s_saved.AddSeconds(10).ToUnixTimeMilliseconds() * 1000);
+    }
+
+    [Fact]
+    public void A_skip_that_is_only_in_the_log_counts_for_the_next_jump()
+    {
+        Entry[] log = [new(1, 1, EntryKind.Noop, default), new(2, 1, EntryKind.Command, SkipRevisionsCommand.Encode(new(1L << 51, 2)))];
+
+        FreshNumbers.FindReachedRevision(7, log).ShouldBe(1L << 51);
     }
 
     [Fact]
@@ -66,7 +90,7 @@ public sealed class RestoredNumberTests
 
     [Theory]
     [InlineData(1970, "implausible")]
-    [InlineData(2021, "before the backup")]
+    [InlineData(2026, "before the backup")]
     [InlineData(2027, null)]
     [InlineData(9999, "implausible")]
     public void A_wrong_clock_is_reported(int year, string? expected)

@@ -42,7 +42,7 @@ internal static class MessageGenerators
 
     public static Gen<PeerMessage> Any { get; } = Gen.OneOf(
         Raft(from h in Head from a in Number from b in Number from p in Flag from t in Flag
-             select new RequestVote(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b, p, t) { RestartId = (ulong)a }),
+             select new RequestVote(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b, p, t)),
         Raft(from h in Head from a in Number from g in Flag from p in Flag
              select new RequestVoteReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, g, p)
              {

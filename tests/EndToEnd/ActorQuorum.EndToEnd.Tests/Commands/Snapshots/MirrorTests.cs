@@ -22,6 +22,27 @@ public sealed class MirrorTests
         (await target.Nodes[0].ReadAsync("key")).ShouldBe("1");
     }
 
+    [Fact]
+    public async Task Revisions_keep_rising_in_the_target_and_its_watches_continue()
+    {
+        await using var source = new RealCluster(1);
+        await using var target = new RealCluster(1);
+        await Task.WhenAll(source.StartAsync(), target.StartAsync());
+        using var from = new QuorumClient(new QuorumClientOptions { Endpoints = [source.Endpoints] });
+        using var to = new QuorumClient(new QuorumClientOptions { Endpoints = [target.Endpoints] });
+        var used = 0L;
+        for (var i = 0; i < 20; i++) used = await from.Store.PutAsync("key", $"{i}");
+
+        await CliProcess.SucceedAsync(
+            "mirror", "--from", source.Endpoints, "--to", target.Endpoints, "--state", Path.Combine(source.Folder, "state"), "--finish");
+        var copied = (await to.Store.GetAsync("key"))!.ModRevision;
+        var next = await to.Store.PutAsync("key", "next");
+
+        next.ShouldBeInRange(used + 1, 100_000_000_000_000);
+        await using var watch = CliProcess.Start("watch", "key", "--rev", $"{copied + 1}", "--endpoints", target.Endpoints);
+        await watch.WaitForOutputAsync("next");
+    }
+
     [SkippableTheory]
     [Trait("Length", "medium")]
     [InlineData(true)]

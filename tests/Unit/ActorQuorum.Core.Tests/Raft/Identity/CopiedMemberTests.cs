@@ -16,14 +16,11 @@ public sealed class CopiedMemberTests
     [InlineData("ooc", true)]
     [InlineData("cc-", false)]
     [InlineData("ccc", true)]
-    [InlineData("cc-", true, true)]
-    [InlineData("oc-", false, true)]
     [InlineData("oocc", true)]
     [InlineData("oooc-", true)]
-    public void A_copy_does_not_complete_a_majority_while_a_voter_is_absent(string voters, bool elects, bool isMoving = false)
+    public void A_copy_does_not_complete_a_majority_while_a_voter_is_absent(string voters, bool elects)
     {
-        var cluster = CoreCluster.Of(
-            voters.Length, options => options with { IsCopy = voters[(int)options.Self.Value - 1] == 'c', IsMoving = isMoving });
+        var cluster = CoreCluster.Of(voters.Length, options => options with { IsCopy = voters[(int)options.Self.Value - 1] == 'c' });
         for (var i = 0; i < voters.Length; i++) cluster[i + 1].IsUp = voters[i] != '-';
 
         cluster.Run(TimeSpan.FromSeconds(5));
