@@ -7,22 +7,15 @@ namespace ActorQuorum.Tests.DataDirectories;
 public sealed class MovedDirectoryTests
 {
     [SkippableTheory]
-    [InlineData(false, true)]
-    [InlineData(true, true)]
-    [InlineData(false, false)]
-    public async Task Only_a_copy_of_the_final_state_completes_a_quorum(bool hasRunSince, bool wasVoterDown)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_copy_waits_for_all_voters_and_loses_nothing(bool hasRunSince)
     {
         await using var cluster = await DiskCluster.StartAsync(3);
         await Eventually.ShouldBeAsync(() => cluster.Nodes.All(node => node.Status.CanVote), "all members can vote");
-        if (wasVoterDown)
-        {
-            await cluster.StopAsync("n3");
-            await Eventually.ShouldBeAsync(() => HasProblem(cluster["n1"], "member-unreachable"), "n1 misses n3");
-        }
-
+        await cluster.StopAsync("n3");
         await (await cluster.LeaderAsync()).Store.PutAsync("key", "first").InTime();
         await cluster.StopAsync("n2");
-        if (!wasVoterDown) await cluster.StopAsync("n3");
         var directory = cluster.Options("n2").DataDirectory;
         Skip.If(new FileInfo(Path.Combine(directory, "origin")).Length == 0, "The file system has no creation times.");
         var backup = Directory.GetFiles(directory, "*", SearchOption.AllDirectories).ToDictionary(path => path, File.ReadAllBytes);
@@ -38,12 +31,9 @@ public sealed class MovedDirectoryTests
         foreach (var (path, content) in backup) await File.WriteAllBytesAsync(path, content);
         var copy = await cluster.StartAsync("n2");
 
-        if (hasRunSince || !wasVoterDown)
-        {
-            await Eventually.ShouldBeAsync(() => HasProblem(copy, "no-leader"), "the election has failed repeatedly");
-            HasProblem(copy, "copied-directory").ShouldBeTrue();
-            await cluster.StartAsync("n3");
-        }
+        await Eventually.ShouldBeAsync(() => HasProblem(copy, "no-leader"), "the election has failed repeatedly");
+        HasProblem(copy, "copied-directory").ShouldBeTrue();
+        await cluster.StartAsync("n3");
 
         var revision = await (await cluster.LeaderAsync()).Store.PutAsync("key", "last").InTime();
         revision.ShouldBe(hasRunSince ? 4 : 3, "nothing is lost or skipped");

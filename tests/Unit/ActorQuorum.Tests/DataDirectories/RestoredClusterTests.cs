@@ -166,7 +166,8 @@ public sealed class RestoredClusterTests
 
     private static async Task ShouldHaveAllDataAsync(QuorumNode node)
     {
-        await Eventually.ShouldBeAsync(() => node.Status is { Revision: 8, CanVote: true }, "the member has caught up, and votes again");
+        await Eventually.ShouldBeAsync(() => node.Status is { Revision: > 8, CanVote: true }, "the member has caught up, and votes again");
+        (await node.Store.GetAsync("after").InTime()).ShouldNotBeNull();
         (await node.Store.GetAsync("a", Consistency.Serializable).InTime())!.Value.ToString().ShouldBe("third");
     }
 }

@@ -51,7 +51,9 @@ public sealed class MoveFromEtcdTests
         await Poll.UntilAsync(
             "a member follows a leader", () => members.Any(member => member.HasPrinted(" follows ")), first.ToString);
         (await AskAsync(cluster.Endpoints)).ShouldBe(expected);
-        await MoveBackAsync(cluster, expected, history);
+        (await ReadRevisionAsync(cluster.Endpoints)).ShouldBeInRange(1_000_000_000_000, 100_000_000_000_000);
+        await ExportUnusedRestoreAsync(snapshot, expected, history);
+        await MoveBackAsync(cluster, expected[0]);
         (await RunAsync(cluster.Endpoints, $"{Root} get a --rev=299", exitCode: 1)).ShouldContain("compacted");
         (await RunAsync(cluster.Endpoints, "--user=root:wrong get a", exitCode: 2)).ShouldContain("authentication failed");
         (await RunAsync(cluster.Endpoints, $"--user=ann:{s_longPassword} get gone", exitCode: 1)).ShouldContain("permission denied");
@@ -69,7 +71,24 @@ public sealed class MoveFromEtcdTests
             $"{status["revision"]} {status["totalKey"]} {status["leases"]} {status["users"]}".ShouldBe("607 391 1 3");
     }
 
-    private static async Task MoveBackAsync(RealCluster cluster, List<string> expected, string history)
+    /// <summary>A cluster that has never had a leader has skipped no revisions, so its export has the whole history.</summary>
+    private static async Task ExportUnusedRestoreAsync(string snapshot, List<string> expected, string history)
+    {
+        await using var cluster = new RealCluster(1);
+        var (backup, export) = (Path.Combine(cluster.Folder, "backup.snap"), Path.Combine(cluster.Folder, "export.db"));
+        await AqAsync("snapshot", "restore", snapshot, "-c", cluster.Nodes[0].ConfigFile);
+        await AqAsync("snapshot", "save", backup, "--offline", "-c", cluster.Nodes[0].ConfigFile);
+        await AqAsync("snapshot", "export", "--etcd", backup, export);
+
+        await using var etcd = new RealEtcd();
+        await etcd.RestoreAsync(export);
+        await etcd.StartAsync();
+        (await AskAsync(etcd.ClientAddress)).ShouldBe(expected);
+        (await ReadHistoryAsync(etcd.ClientAddress)).ShouldBe(history);
+        (await ReadRevisionAsync(etcd.ClientAddress)).ShouldBe(607);
+    }
+
+    private static async Task MoveBackAsync(RealCluster cluster, string expectedKeys)
     {
         var (backup, export) = (Path.Combine(cluster.Folder, "backup.snap"), Path.Combine(cluster.Folder, "export.db"));
         await AqAsync("user", "password", "root:gehéim", "--endpoints", cluster.Endpoints, Root);
@@ -80,11 +99,15 @@ public sealed class MoveFromEtcdTests
         await using var etcd = new RealEtcd();
         await etcd.RestoreAsync(export);
         await etcd.StartAsync();
-        (await AskAsync(etcd.ClientAddress)).ShouldBe(expected);
-        (await ReadHistoryAsync(etcd.ClientAddress)).ShouldBe(history);
-        foreach (var words in new[] { "del a --from-key", "compact 608 --physical", "defrag" })
+        var revision = await ReadRevisionAsync(cluster.Endpoints);
+        (await AskAsync(etcd.ClientAddress, s_questions[0])).ShouldBe(expectedKeys);
+        (await ReadRevisionAsync(etcd.ClientAddress)).ShouldBe(revision);
+        foreach (var words in new[] { "del a --from-key", $"compact {revision + 1} --physical", "defrag" })
             await RunAsync(etcd.ClientAddress, $"{Root} {words}");
     }
+
+    private static async Task<long> ReadRevisionAsync(string endpoints) =>
+        (long)JsonNode.Parse(await RunAsync(endpoints, $"{Root} get none", "--write-out=json"))!["header"]!["revision"]!;
 
     private static async Task<string> ReadHistoryAsync(string address)
     {
@@ -132,19 +155,19 @@ public sealed class MoveFromEtcdTests
         foreach (var change in s_changes) await RunAsync(address, change);
     }
 
-    /// <summary>Returns the answers without their headers, except for the revision of reads.</summary>
     private static async Task<List<string>> AskAsync(string endpoints)
     {
         List<string> answers = [];
-        foreach (var question in s_questions)
-        {
-            var answer = JsonNode.Parse(await RunAsync(endpoints, question, "--write-out=json"))!.AsObject();
-            var revision = answer.ContainsKey("kvs") ? answer["header"]!["revision"] : null;
-            foreach (var name in (string[])["header", "cluster_id", "member_id", "raft_term", "revision"]) answer.Remove(name);
-            answers.Add($"{question}: {revision} {answer.ToJsonString()}");
-        }
-
+        foreach (var question in s_questions) answers.Add(await AskAsync(endpoints, question));
         return answers;
+    }
+
+    /// <summary>Returns the answer without its header.</summary>
+    private static async Task<string> AskAsync(string endpoints, string question)
+    {
+        var answer = JsonNode.Parse(await RunAsync(endpoints, question, "--write-out=json"))!.AsObject();
+        foreach (var name in (string[])["header", "cluster_id", "member_id", "raft_term", "revision"]) answer.Remove(name);
+        return $"{question}: {answer.ToJsonString()}";
     }
 
     private static CliProcess Start(string endpoints, string words, params string[] more) => CliProcess.StartProgram(
