@@ -28,8 +28,8 @@ public sealed class ValueFileTests
     /// feature level, so these IDs change with each new level.
     /// </summary>
     [Theory]
-    [InlineData("7681660/backup", "f2c01cc46dc9524d")]
-    [InlineData("0.2.0/backup", "0cc5e4f263df4a2a")]
+    [InlineData("7681660/backup", "ffc34302da997d62")]
+    [InlineData("0.2.0/backup", "5d1ef2e1e45a911c")]
     public async Task The_ID_of_a_restored_cluster_depends_only_on_its_members_and_its_state(string name, string id)
     {
         using var example = new Example(name);

@@ -15,7 +15,7 @@ internal sealed class BulkOutput(IDuplexPipe transport, ConnectionMemory memory)
     /// <summary>The unused part of the current buffer.</summary>
     private int _availableBytes;
 
-    public PipeReader Input { get; } = transport.Input;
+    public PipeReader Input { get; } = new PacedInput(transport.Input, memory);
 
     public PipeWriter Output => this;
 

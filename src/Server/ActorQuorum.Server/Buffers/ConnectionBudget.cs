@@ -16,6 +16,7 @@ internal sealed class ConnectionBudget(MemoryBudget budget, int connectionBytes,
 
     private readonly Lock _gate = new();
     private readonly HashSet<ConnectionMemory> _connections = [];
+    private long _evictedBytes;
 
     public static ConnectionBudget Process { get; } =
         new(HeapBudget.Process.Connections, ObjectBytes + (2 * HeapBudget.Process.SocketBufferBytes), TimeProvider.System);
@@ -25,6 +26,9 @@ internal sealed class ConnectionBudget(MemoryBudget budget, int connectionBytes,
     public int ConnectionBytes => connectionBytes;
 
     public TimeProvider Time => time;
+
+    /// <summary>Whether evicted connections, which no longer count against the budget, still occupy more than a quarter as much.</summary>
+    public bool HasEvictionBacklog => Volatile.Read(ref _evictedBytes) > budget.LimitBytes / 4;
 
     /// <summary>
     /// Admits a new connection and returns its memory pool, or null if the budget is exhausted. Dispose the pool when the connection
@@ -60,6 +64,8 @@ internal sealed class ConnectionBudget(MemoryBudget budget, int connectionBytes,
         budget.Return(connectionBytes + bufferBytes);
         lock (_gate) _connections.Remove(memory);
     }
+
+    public void AdjustEvictedBytes(long addedBytes) => Interlocked.Add(ref _evictedBytes, addedBytes);
 
     private bool IsFull()
     {

@@ -18,14 +18,15 @@ namespace ActorQuorum.Server.Buffers;
 internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action<long> abort) : MemoryPool<byte>, IMemoryPoolFeature
 {
     public const int BlockBytes = 4 << 10;
+    public const string EvictionReason = "The connection holds memory that other connections need.";
 
     /// <summary>Blocks are charged in groups of this size. The first group is included in the connection's fixed cost.</summary>
     public const int StepBlocks = 4;
 
     /// <summary>
-    /// The charge per group. Each block is charged twice its size, because it can also keep the objects of an HTTP/2 stream alive.
+    /// The charge per group. Each block is charged three times its size, because it can also keep an HTTP/2 stream of 7 KiB alive.
     /// </summary>
-    private const int StepBytes = 2 * StepBlocks * BlockBytes;
+    private const int StepBytes = 3 * StepBlocks * BlockBytes;
 
     /// <summary>The sentinel value of <see cref="_chargedBytes"/> after the connection has closed.</summary>
     private const long Closed = -1;
@@ -41,8 +42,13 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
     private static readonly BlockPool s_large =
         new(SlowClientGuard.LargeBlockBytes / BlockBytes, HeapBudget.Process.TotalBytes / 512, minKept: 1, maxKept: 128);
 
+    private readonly Lock _closing = new();
     private int _blocks;
     private long _chargedBytes;
+
+    /// <summary>The charge at the time of the eviction, until the connection has ended.</summary>
+    private long _evictedBytes;
+    private volatile bool _isEvicted;
     private long _progressAt;
 
     // These three fields are not synchronized, because they only feed a heuristic.
@@ -51,6 +57,10 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
     private long _fastAt;
 
     public override int MaxBufferSize => SlowClientGuard.LargeBlockBytes;
+
+    public ConnectionBudget Budget => connectionBudget;
+
+    public bool IsEvicted => _isEvicted;
 
     public long ChargedBytes => Math.Max(0, Volatile.Read(ref _chargedBytes));
 
@@ -99,11 +109,22 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
     /// <summary>Closes the connection and returns its memory to the budget.</summary>
     public void Evict()
     {
+        using var held = _closing.EnterScope();
         var chargedBytes = Release();
-        if (chargedBytes != Closed) ThreadPool.UnsafeQueueUserWorkItem(abort, chargedBytes, preferLocal: false);
+        if (chargedBytes == Closed) return;
+        _isEvicted = true;
+        _evictedBytes = chargedBytes;
+        connectionBudget.AdjustEvictedBytes(chargedBytes);
+        ThreadPool.UnsafeQueueUserWorkItem(abort, chargedBytes, preferLocal: false);
     }
 
-    protected override void Dispose(bool disposing) => Release();
+    protected override void Dispose(bool disposing)
+    {
+        using var held = _closing.EnterScope();
+        Release();
+        connectionBudget.AdjustEvictedBytes(-_evictedBytes);
+        _evictedBytes = 0;
+    }
 
     private long Release()
     {

@@ -13,5 +13,6 @@ internal static class ClientDisconnect
 
     public static bool IsClientDisconnect(this Exception error, HttpContext context) =>
         error is ConnectionResetException or ConnectionAbortedException or IOException { Message: ResetMessage }
+            or IOException { InnerException: ConnectionAbortedException }
         || (error is OperationCanceledException or IOException && context.RequestAborted.IsCancellationRequested);
 }

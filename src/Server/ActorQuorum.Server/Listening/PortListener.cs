@@ -136,7 +136,7 @@ internal sealed class PortListener : IDisposable
         {
             _rejectionLogger.Add(connection, "buffers",
                 $"it had {bufferBytes >> 10} KiB of unread data, and other connections needed the memory");
-            connection.Abort(new("The connection holds memory that other connections need."));
+            connection.Abort(new(ConnectionMemory.EvictionReason));
         });
         if (Memory is not null && memory is null)
         {

@@ -40,6 +40,7 @@ public sealed class StalledClientTests
 
         await Poll.GetAsync("the node answers", node.StatusAsync, cluster.Describe, alsoWhile: "too many requests");
         node.Process.HasPrinted("OutOfMemory").ShouldBeFalse(cluster.Describe());
+        node.Process.HasPrinted("internal error").ShouldBeFalse(cluster.Describe());
     }
 
     private static async Task CallAsync(StalledClient client, byte[] request, int count)

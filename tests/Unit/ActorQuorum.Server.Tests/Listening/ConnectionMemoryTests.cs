@@ -22,7 +22,7 @@ public sealed class ConnectionMemoryTests
     {
         var connection = _account.TryOpen(_ => { })!;
         var blocks = Rent(connection, 44);
-        _budget.ReservedBytes.ShouldBe(ConnectionBytes + (2 * 40 * ConnectionMemory.BlockBytes));
+        _budget.ReservedBytes.ShouldBe(ConnectionBytes + (3 * 40 * ConnectionMemory.BlockBytes));
 
         blocks[..40].ForEach(block => block.Dispose());
         _budget.ReservedBytes.ShouldBe(ConnectionBytes);
@@ -41,10 +41,10 @@ public sealed class ConnectionMemoryTests
         Rent(stalled, 30);
         _time.Advance(StalledClientTracker.Grace);
 
-        Rent(active, 100);
+        Rent(active, 50);
 
         (await closed.Task.InTime()).ShouldBe("stalled");
-        _budget.ReservedBytes.ShouldBe(ConnectionBytes + (2 * 96 * ConnectionMemory.BlockBytes));
+        _budget.ReservedBytes.ShouldBe(ConnectionBytes + (3 * 48 * ConnectionMemory.BlockBytes));
     }
 
     [Fact]
@@ -57,6 +57,24 @@ public sealed class ConnectionMemoryTests
 
         await closed.Task.InTime();
         _budget.ReservedBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task Reads_wait_until_an_evicted_connection_has_ended_and_its_own_reads_fail()
+    {
+        using var other = _account.TryOpen(_ => { })!;
+        using var greedy = _account.TryOpen(_ => { })!;
+        Rent(greedy, 200);
+
+        var reading = new PacedInput(PipeReader.Create(new ReadOnlySequence<byte>([1])), other).ReadAsync().AsTask();
+        reading.IsCompleted.ShouldBeFalse();
+        var own = new PacedInput(PipeReader.Create(new ReadOnlySequence<byte>([1])), greedy).ReadAsync().AsTask();
+        own.IsCompleted.ShouldBeTrue();
+        await Should.ThrowAsync<OperationCanceledException>(own);
+
+        greedy.Dispose();
+        _time.Advance(TimeSpan.FromMilliseconds(10));
+        (await reading.InTime()).Buffer.Length.ShouldBe(1);
     }
 
     [Fact]
