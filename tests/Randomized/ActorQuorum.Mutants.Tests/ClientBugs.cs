@@ -41,7 +41,7 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("each attempt gets the whole timeout", "CallsEndInTime", 58,
             new(Client + "Sessions/SupervisedAttempt.cs", "options), rules.Deadline.Remaining", "options), rules.Deadline.Timeout")),
         Bug("lease is renewed only by the pool", "LocksAreKept", 28,
-            new(Locks + "FallbackLeaseRenewal.cs", "if (_probe!.HasRun)", "if (_probe is not null)")),
+            new(Locks + "FallbackLeaseRenewal.cs", "if (_probe.IsWaiting)", "if (_probe is null)")),
         Bug("loss of a lease is signalled by the pool", "LeadersNeverOverlap", 15,
             new(Locks + "RenewedLease.cs",
                 "_lost = new(Timeout.InfiniteTimeSpan, _deadlineTime);", "_lost = new(Timeout.InfiniteTimeSpan, time);")),
