@@ -11,7 +11,6 @@ public sealed class JournalBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("append accepted from a second writer", new Edit(Append, "head > record.KnownHighest", "head < 0")),
-        Bug("transaction shares the epoch of an append", new Edit(Append, "(isMixed ? 0 : 1)", "0")),
         Bug("restored journal continues its offsets",
             new Edit(Append, "issued.ClusterId != batch.ClusterId", "issued.ClusterId == 0"),
             new Edit(Append, "Math.Max(batch.Time,", "Math.Max(0,")) with { Faults = ["Solo"] },

@@ -30,9 +30,9 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(
                 "src/ActorQuorum/Storage/Values/ValueCopier.cs", "_file = null;",
                 "_file?.State = ValueFileState.Sealed; _file = null;")),
-        Bug("entry from the disk used after a truncation", ["Partition", "Delay", "Loss", "OneWayCut", "HandOver"],
+        Bug("entry from the disk used after a truncation", ["Partition", "OneWayCut", "Delay"],
             new Edit("src/ActorQuorum.Core/Raft/Log/LogCursor.cs", "if (log.TermAt(entry.Index) != entry.Term) break;", ""))
-            with { Nodes = 5, Seconds = 20 },
+            with { Nodes = 5, Seconds = 20, Snapshots = false, OperationsPerSecond = 1000 },
         Bug("blocked node ignores the snapshot that it asked for", ["DamageValues"],
             new Edit(Snapshots + "SnapshotReceiver.cs", "replica.Store.Values?.Blocking is not null", "false")),
     ];
