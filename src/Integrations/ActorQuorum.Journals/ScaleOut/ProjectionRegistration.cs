@@ -78,8 +78,11 @@ internal readonly record struct ErasedInFlightEvent(long Code)
 /// </param>
 internal sealed record ProjectionRegistration(JournalPart Part, string Name, ProjectionSlot Slot)
 {
-    /// <summary>A cluster that starts from copied data directories skips more revisions than this. Ordinary writes add far fewer.</summary>
-    public const long MinSkippedRevisions = 500_000_000;
+    /// <summary>
+    /// A cluster that starts from copied data directories skips more revisions than this, unless its previous jump was less than 500
+    /// seconds ago. Ordinary writes add far fewer.
+    /// </summary>
+    public const long MinSkippedRevisions = 50_000_000;
 
     private const int MaxAttempts = 100;
 

@@ -2,6 +2,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
@@ -46,6 +47,16 @@ public sealed class RestoredNumberTests
     [Fact]
     public void A_revision_has_at_most_14_digits_for_decades() =>
         Restore(_original, s_saved, s_saved.AddYears(30)).Store.Revision.ShouldBeLessThan(100_000_000_000_000);
+
+    [Fact]
+    public void Projections_notice_a_jump_ten_minutes_after_the_previous_one()
+    {
+        var first = new FreshNumbers(s_saved).SkipWhileRunning(1).ApplyTo(1);
+
+        var second = new FreshNumbers(s_saved.AddMinutes(10)).SkipWhileRunning(first).ApplyTo(first);
+
+        (second - first).ShouldBeGreaterThan(ProjectionRegistration.MinSkippedRevisions);
+    }
 
     [Fact]
     public void A_revision_of_16_digits_keeps_rising_with_the_clock()
