@@ -61,7 +61,7 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
             + "The new cluster's revisions and terms may be lower than those of an earlier restore or recovery. "
             + "If the cluster was restored or recovered before, correct the clock and create the cluster again.";
 
-    /// <summary>Returns a revision that a store reaches at least when it applies these entries, by their skips alone.</summary>
+    /// <summary>Returns a lower bound for the revision after these entries. Only the commands that skip revisions count.</summary>
     public static long FindReachedRevision(long revision, IEnumerable<Entry> entries)
     {
         foreach (var entry in entries)

@@ -209,8 +209,8 @@ internal sealed partial class RaftInstance
         if (!Completion.IsFaulted) Actors.Handlers?.CrashMarker.End();
         Actors.Handlers?.Dispose();
 
-        // After a clean stop, record the last revision, which the next replay checks, and this process's ID (in the origin stamp), with
-        // which a copy of the directory can prove that it is up to date.
+        // After a clean stop, record the last revision, which the next replay checks, and renew the origin stamp, so that files
+        // from before the stop count as a copy.
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
         if (!Completion.IsFaulted) Actors.Replica.OriginStamp?.Close();
         _requestPool.Fail(QuorumError.OutcomeUnknown, reason.UnknownOutcomeText);

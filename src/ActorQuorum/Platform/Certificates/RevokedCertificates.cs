@@ -60,7 +60,7 @@ internal sealed class RevokedCertificates
 
     /// <summary>
     /// Returns the earlier CRLs that are needed beside this file, because a revocation is permanent. A CRL is dropped only if other CRLs of
-    /// its CA have all its entries. So a CA that regularly removes expired certificates from its CRL leaves few CRLs behind.
+    /// the same CA have all its entries, so that few CRLs remain even if the CA regularly removes expired certificates.
     /// </summary>
     public RevokedCertificates KeepEarlier(IEnumerable<RevokedCertificates> earlier, IReadOnlyList<X509Certificate2> authorities)
     {
