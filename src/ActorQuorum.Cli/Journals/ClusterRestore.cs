@@ -3,7 +3,6 @@ using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
@@ -20,9 +19,9 @@ internal static class ClusterRestore
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(10);
 
-    public static async Task RunAsync(BackupIndex index, string path, NodeOptions options, IReadOnlyDictionary<string, string> endpoints)
+    public static async Task RunAsync(
+        BackupIndex index, string path, SnapshotRestore restore, NodeOptions options, IReadOnlyDictionary<string, string> endpoints)
     {
-        var restore = new SnapshotRestore(new LocalFileSystem(), options, OfflineNode.NewIncarnation);
         OfflineNode.Run(() =>
         {
             using var file = SnapshotSummary.Open(path);

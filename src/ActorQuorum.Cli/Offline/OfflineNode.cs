@@ -1,8 +1,11 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Joining;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 
@@ -46,6 +49,19 @@ internal sealed class OfflineNode
         if (numbers.ClockWarning is { } warning) Console.Error.WriteLine($"WARNING. {warning}");
     }
 
+    /// <summary>Fails if a cluster that the new one would replace still has a quorum at one of the source's members.</summary>
+    public static void ThrowIfServing(NodeOptions options, ClusterLineage source, ClusterIntent intent, Membership members, string advice)
+    {
+        var addresses = members.Members.Select(member => member.Contact.PeerAddress);
+        if (ReplacementGuard.FindConflictAsync(options, source, intent, addresses).GetAwaiter().GetResult() is { } conflict)
+            throw new CommandFailedException(ExitCode.Failed, $"{conflict} {advice}");
+    }
+
+    public static void PrintKind(bool isFork) => Console.WriteLine(isFork
+        ? "The new cluster is a fork: a client uses it only if it has more than half of the client's endpoints. "
+            + "To make it replace the original cluster instead, run `aq recover --replace` on it."
+        : "The new cluster is a replacement: clients switch to it, and members of the old cluster stop when they reach it.");
+
     public static void AdviseJoin(NodeOptions options)
     {
         if (options.JoinAddresses.Count > 0) return;
@@ -66,7 +82,7 @@ internal sealed class OfflineNode
     }
 
     /// <summary>Runs an operation on the data directory, and reports I/O errors as command failures.</summary>
-    public static int Run(Func<int> work)
+    public static T Run<T>(Func<T> work)
     {
         try
         {

@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
@@ -14,8 +15,8 @@ using ActorQuorum.Server.Solo.Wire;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>
-/// Performs <c>aq solo</c> (continue as a single-node cluster) and <c>aq reset</c> (delete the node's data) by calling the running node,
-/// whose data directory is locked and cannot be changed directly.
+/// Performs <c>aq solo</c> and <c>aq recover</c> (continue as a single-node cluster) and <c>aq reset</c> (delete the node's data) by
+/// calling the running node, whose data directory is locked and cannot be changed directly.
 /// </summary>
 internal sealed class RunningNode : IDisposable
 {
@@ -56,8 +57,11 @@ internal sealed class RunningNode : IDisposable
     }
 
     /// <exception cref="CommandFailedException">The node rejected the request, or its response was lost.</exception>
-    public Task<SoloResponse> MakeSoloAsync() =>
-        CallAsync(() => _endpoint.CallAsync((node, options) => node.Solo.MakeSoloAsync(Request, options), Timeout));
+    public Task<SoloResponse> MakeSoloAsync(ClusterIntent intent) => CallAsync(() => _endpoint.CallAsync(
+        (node, options) => intent == ClusterIntent.Fork
+            ? node.Solo.MakeSoloAsync(Request, options)
+            : node.Solo.RecoverAsync(new(Request) { Replace = intent == ClusterIntent.Replace }, options),
+        Timeout));
 
     /// <exception cref="CommandFailedException">The node rejected the request, or its response was lost.</exception>
     public Task<SoloResponse> ResetAsync() =>

@@ -59,6 +59,7 @@ internal sealed class NodeActor : TurnActor
             leases,
             new AutoCompaction(taskContext),
             new CorruptionChecker(taskContext, repair),
+            new ReplacementMonitor(taskContext),
             new AvailabilityMonitor(taskContext),
             new ClockAndVersionMonitor(taskContext),
             new MachineProblems(taskContext),

@@ -15,17 +15,13 @@ namespace ActorQuorum.Joining;
 
 /// <summary>
 /// Implements the <c>cluster.join</c> setting before a node starts: fetches the member list of an existing cluster from one of the
-/// configured addresses, and finds this node in it. A node that already has data only verifies that the addresses still lead to its own
-/// cluster.
+/// configured addresses, and finds this node in it. A node that already has data ignores the setting.
 /// </summary>
 internal static class ClusterJoiner
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// The timeout for a node that has started before. It is short because such a node only verifies the cluster id, and starts even
-    /// if there is no response.
-    /// </summary>
+    /// <summary>The timeout for an initial member that is still waiting for the others. It starts even without a response.</summary>
     private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
@@ -38,8 +34,7 @@ internal static class ClusterJoiner
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="IOException">
-    /// The node has no data, and no member responds, or the cluster needs a newer release or has not added this node yet. A node with data
-    /// fails only if its cluster has been replaced (see <see cref="SuccessorCheck"/>).
+    /// The node has no data, and no member responds, or the cluster needs a newer release or has not added this node yet.
     /// </exception>
     public static async Task<NodeOptions> PrepareAsync(
         NodeOptions options, TlsClient? tls, bool rejectsInitialMember, CancellationToken cancellationToken)
@@ -56,15 +51,15 @@ internal static class ClusterJoiner
             // A null identity means a first join. With rejectsInitialMember, an initial member is treated as joining for the first time, so
             // that its directory is rejected when the node opens it.
             stored = rejectsInitialMember && previousJoin is null ? null : StoredIdentity.Find(options);
-            response = await ListMembersAsync(options, tls, isFirstJoin: stored is null, cancellationToken).ConfigureAwait(false);
-            if (stored is not null && response.Header.ClusterId != stored.ClusterId && StoredIdentity.IsUnused(options))
+            if (stored is not null)
             {
-                // The addresses lead to another cluster, and this node's directory holds no data yet, so treat this as a first join. Ask
-                // again with a linearizable read, which proves that the other cluster is running and is not itself waiting to be
-                // bootstrapped.
-                response = await ListMembersAsync(options, tls, isFirstJoin: true, cancellationToken).ConfigureAwait(false);
-                stored = null;
+                // An initial member without data joins only a different cluster than the one that it is waiting to bootstrap.
+                if (!StoredIdentity.IsUnused(options)) return prepared;
+                response = await ListMembersAsync(options, tls, isFirstJoin: false, cancellationToken).ConfigureAwait(false);
+                if (response.Header.ClusterId == stored.ClusterId) return prepared;
             }
+
+            response = await ListMembersAsync(options, tls, isFirstJoin: true, cancellationToken).ConfigureAwait(false);
         }
         catch (CallFailedException) when (stored is not null)
         {
@@ -73,17 +68,6 @@ internal static class ClusterJoiner
         catch (Exception e) when (e is CallFailedException or IOException or UnauthorizedAccessException or ArgumentException)
         {
             throw new IOException($"{options.Name} cannot join: {e.Message}", e);
-        }
-
-        if (stored is not null)
-        {
-            // An ordinary restart returns here, and so avoids the successor check below, which loads the whole data directory.
-            if (response.Header.ClusterId == stored.ClusterId) return prepared;
-            await SuccessorCheck.ThrowIfReplacedAsync(options, tls, cancellationToken).ConfigureAwait(false);
-            var warning = $"ignores cluster.join: its data directory {options.DataDirectory} belongs to cluster {stored.ClusterId:x}, "
-                + $"but a node at {endpoints} belongs to {response.Header.ClusterId:x}. If that cluster has replaced this node's cluster, "
-                + "stop this node, because both clusters could accept writes. Otherwise correct the setting.";
-            return prepared with { Warnings = [.. options.Warnings, warning] };
         }
 
         if (response.FeatureLevel > FeatureLevel.Current)
@@ -105,23 +89,19 @@ internal static class ClusterJoiner
     }
 
     /// <summary>
-    /// Fetches the member list. A first join uses a linearizable read and retries, whereas a restart makes a single attempt.
+    /// Fetches the member list. A first join uses a linearizable read, which proves that the cluster is running, and retries.
     /// </summary>
-    public static Task<MemberListResponse> ListMembersAsync(
-        NodeOptions options, TlsClient? tls, bool isFirstJoin, CancellationToken cancellationToken) =>
-        ListMembersAsync(options, tls, needsQuorum: isFirstJoin, triesOnce: !isFirstJoin, cancellationToken);
-
     public static async Task<MemberListResponse> ListMembersAsync(
-        NodeOptions options, TlsClient? tls, bool needsQuorum, bool triesOnce, CancellationToken cancellationToken)
+        NodeOptions options, TlsClient? tls, bool isFirstJoin, CancellationToken cancellationToken)
     {
-        var request = new MemberListRequest { Linearizable = needsQuorum }.ToByteString();
-        var response = await CallAsync(options, tls, EtcdMethods.Encoded("Cluster", "MemberList"), request, triesOnce, cancellationToken)
-            .ConfigureAwait(false);
+        var request = new MemberListRequest { Linearizable = isFirstJoin }.ToByteString();
+        var method = EtcdMethods.Encoded("Cluster", "MemberList");
+        var response = await CallAsync(options, tls, method, request, triesOnce: !isFirstJoin, cancellationToken).ConfigureAwait(false);
         return MemberListResponse.Parser.ParseFrom(response);
     }
 
     /// <summary>Reads from the node at one of the join addresses.</summary>
-    public static async Task<TResponse> CallAsync<TRequest, TResponse>(
+    private static async Task<TResponse> CallAsync<TRequest, TResponse>(
         NodeOptions options, TlsClient? tls, Method<TRequest, TResponse> method, TRequest request, bool triesOnce,
         CancellationToken cancellationToken)
         where TRequest : class
@@ -137,8 +117,10 @@ internal static class ClusterJoiner
         CallFailedException? firstFailure = null;
         foreach (var client in clients)
         {
+            // A fork is acceptable at any number of addresses, because a node can join only a cluster to which an operator has added it.
             using var session = new Session(
-                [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, NodeTlsClientFactory.Names))])
+                [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, NodeTlsClientFactory.Names))],
+                home: new() { AcceptsForks = true })
             {
                 TriesOnce = triesOnce,
             };
@@ -160,7 +142,7 @@ internal static class ClusterJoiner
     private static MemberInfo ToMemberInfo(Member member) => new(
         new MemberId(member.ID), member.Name, GetAddress(member.PeerURLs), GetAddress(member.ClientURLs)) { IsLearner = member.IsLearner };
 
-    public static string GetAddress(IEnumerable<string> urls) =>
+    private static string GetAddress(IEnumerable<string> urls) =>
         urls.Select(EndpointAddress.Parse).FirstOrDefault(address => address is not null) is { } found
             ? EndpointAddress.HostAndPort(found)
             : "";

@@ -4,6 +4,7 @@ using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum;
 
@@ -95,11 +96,18 @@ public sealed partial class QuorumNode : IMembershipNode
         MembershipChange change, Func<MemberInfo, bool> hasName, string reason, CancellationToken cancellationToken)
     {
         // A follower can still list a member that was just removed or renamed, so a linearizable read updates the list before a rejection.
-        if (FindOwner() is not null) await HasQuorumAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (FindOwner() is not null) await CatchUpAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
         if (FindOwner() is { } owner) throw CreateRejection(QuorumError.AlreadyAMember, $"{owner.Name} {reason}");
         return await ChangeMembersAsync(change, cancellationToken).ConfigureAwait(false);
 
         MemberInfo? FindOwner() => Members.FirstOrDefault(member => member.Name.Length > 0 && hasName(member));
+
+        async Task CatchUpAsync()
+        {
+            using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2) + _options.Election.Timeout, _services.Time);
+            Task read = QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, timeout.Token);
+            await read.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     private IEnumerable<Newcomer> ToNewcomers(IReadOnlyCollection<MemberContact> newcomers)

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.DataDirectories.Offline;
-using ActorQuorum.Etcd;
 using ActorQuorum.Joining;
 using ActorQuorum.Requests;
 using ActorQuorum.RoleScripting;
@@ -11,19 +11,19 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum;
 
-// The operations that restart the node within the process: solo (force a new single-node cluster), reset (delete the data), repair
-// (discard diverged data) and reload. Each stops the current RaftInstance, may change the data directory, and starts a new instance.
+// The operations that restart the node within the process: solo and recover (force a new single-node cluster), reset (delete the
+// data), repair (discard diverged data) and reload. Each stops the current RaftInstance, may change the data directory, and starts a new
+// instance.
 public sealed partial class QuorumNode : ISoloNode
 {
     private const int PortAttempts = 50;
     private static readonly TimeSpan s_portRetryDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_handOverTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_quorumTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Held during a restart. Stopping the node acquires it permanently, which prevents later restarts.</summary>
     private readonly SemaphoreSlim _restartGate = new(1, 1);
 
-    /// <summary>Turns the node into a single-node cluster, without the consent of the other members.</summary>
+    /// <summary>Separates the node as a single-node cluster, without the consent of the other members.</summary>
     /// <remarks>
     /// <para>
     /// The node leaves its cluster for good. It keeps all entries of its log, and gets a new random cluster id and a higher term. Entries
@@ -31,10 +31,9 @@ public sealed partial class QuorumNode : ISoloNode
     /// A watch that resumes at a skipped revision ends with <see cref="CompactedException"/>.
     /// </para>
     /// <para>
-    /// The node first waits for a quorum, for up to two seconds plus the election timeout. If there is one, the other members continue,
-    /// and list the node as a member until you remove it. Otherwise the operation is a recovery, like <c>aq recover</c>: clients prefer
-    /// this node to the old members, which stay stopped if their <c>cluster.join</c> leads them to it. Solo is no recovery on a member
-    /// that knows of its own removal, or learns of it from another member's client address.
+    /// The new cluster is a fork, which replaces nothing. The other members continue, and list the node as a member until you remove it.
+    /// Clients that list their addresses stay with them. If they are permanently lost, call <see cref="RecoverAsync(CancellationToken)"/>
+    /// instead.
     /// </para>
     /// <para>
     /// A leader first tries to transfer its leadership for up to one second. Until the node has restarted, requests fail with
@@ -55,17 +54,37 @@ public sealed partial class QuorumNode : ISoloNode
     /// The data directory could not be changed. The node restarts with either the old or the new data, and its status shows which.
     /// If the restart also fails, <see cref="IQuorumNode.Completion"/> faults with the same exception.
     /// </exception>
-    public Task SoloAsync(CancellationToken cancellationToken = default)
-    {
-        var isSplitOff = false;
-        return RestartAsync(ShutdownReason.Solo, ValidateSolo, store => MakeSolo(store, isSplitOff), cancellationToken, PrepareAsync);
+    public Task SoloAsync(CancellationToken cancellationToken = default) =>
+        RestartAsync(ShutdownReason.Solo, ValidateSolo, store => MakeSolo(store, ClusterIntent.Fork), cancellationToken);
 
-        // The new cluster is "split off" if the old cluster still has a quorum. The new cluster ID encodes this, so that the old members do
-        // not conclude that a recovery has replaced their cluster. If the node is already the only member, the flag is copied from its
-        // current cluster ID. A removed member cannot read, but its cluster has continued without it.
-        async Task PrepareAsync() => isSplitOff = View.SeemsRemoved || (Members.Count == 1
-            ? SoloClusterId.Matches(Status.ClusterId)
-            : await HasQuorumAsync().ConfigureAwait(false) || await WasRemovedAsync().ConfigureAwait(false));
+    /// <summary>
+    /// Replaces a cluster that has permanently lost its majority with a single-node cluster of this node, like <c>aq recover</c>.
+    /// </summary>
+    /// <remarks>
+    /// Writes that have not reached this node are lost. Clients switch to the new cluster, and an old member stops as soon as it reaches
+    /// this node. If this node's cluster is a fork, only that fork is replaced. The node first asks the other members whether they have a
+    /// quorum, which takes a few seconds. Its log, its revision and pending requests are treated as by <see cref="SoloAsync"/>.
+    /// </remarks>
+    /// <param name="cancellationToken">Cancels the operation, unless it has already started.</param>
+    /// <returns>A task that completes when the node has restarted. Add the other members again afterwards.</returns>
+    /// <exception cref="InvalidOperationException">
+    /// The cluster or an earlier replacement still has a quorum, or the node uses in-memory storage or has no log entries yet. It keeps
+    /// running unchanged.
+    /// </exception>
+    /// <exception cref="QuorumException">The node is stopping, or another solo, recovery or reset is in progress.</exception>
+    /// <exception cref="IOException">The data directory could not be changed. See <see cref="SoloAsync"/>.</exception>
+    public Task RecoverAsync(CancellationToken cancellationToken = default) => RecoverAsync(ClusterIntent.Recover, cancellationToken);
+
+    internal Task RecoverAsync(ClusterIntent intent, CancellationToken cancellationToken)
+    {
+        return RestartAsync(ShutdownReason.Solo, ValidateSolo, store => MakeSolo(store, intent), cancellationToken, ThrowIfServingAsync);
+
+        async Task ThrowIfServingAsync()
+        {
+            var others = Members.Where(member => member.Id != Status.Self.Id).Select(member => member.PeerAddress);
+            if (await ReplacementGuard.FindConflictAsync(_options, View.Lineage, intent, others).ConfigureAwait(false) is { } conflict)
+                throw new InvalidOperationException($"{conflict} {ReplacementGuard.RecoveryAdvice}");
+        }
     }
 
     /// <summary>Deletes the log, term, vote, snapshots and data of a node that is the only member of its cluster.</summary>
@@ -145,38 +164,15 @@ public sealed partial class QuorumNode : ISoloNode
             : null;
     }
 
-    /// <summary>
-    /// Tests for a quorum with a linearizable read, because a node still knows a leader for a while after the majority is lost.
-    /// </summary>
-    private async Task<bool> HasQuorumAsync()
-    {
-        using var timeout = new CancellationTokenSource(s_quorumTimeout + _options.Election.Timeout, _services.Time);
-        try
-        {
-            await QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, timeout.Token).ConfigureAwait(false);
-            return true;
-        }
-        catch (Exception e) when (e is QuorumException or OperationCanceledException)
-        {
-            return false;
-        }
-    }
-
-    private Task<bool> WasRemovedAsync()
-    {
-        var self = Status.Self;
-        var addresses = Members.Where(member => member.Id != self.Id).Select(member => member.ClientAddress);
-        return ServingCluster.HasRemovedAsync(_options, addresses, Status.ClusterId, self, (View.Core.LastTerm, View.Core.LastIndex));
-    }
-
-    private void MakeSolo(OfflineNodeStore store, bool isSplitOff)
+    private void MakeSolo(OfflineNodeStore store, ClusterIntent intent)
     {
         var (before, stored, now) = (store.Identity.ClusterId, store.Read(), _services.Time.GetUtcNow());
-        var identity = store.MakeSolo(stored, NewIncarnation, () => isSplitOff ? SoloClusterId.From(NewId()) : NewId(), now);
+        var kind = store.GetLineage(stored).YieldsFork(intent) ? "fork" : "replacement";
+        var identity = store.MakeSolo(stored, NewIncarnation, NewId, now, intent: intent);
         _services.Logger.LogWarning(
-            "{Node} has left cluster {Before:x16} and now forms cluster {Cluster:x16} alone. "
+            "{Node} has left cluster {Before:x16} and now forms cluster {Cluster:x16} alone, as a {Kind}. "
             + "It keeps its entries up to {Index}, and continues in term {Term} or later",
-            _options.Name, before, identity.ClusterId, stored.LastIndex, stored.GetNewTerm(now));
+            _options.Name, before, identity.ClusterId, kind, stored.LastIndex, stored.GetNewTerm(now));
         if (new FreshNumbers(now).ClockWarning is { } warning) _services.Logger.LogWarning("{Node}: {Warning}", _options.Name, warning);
     }
 

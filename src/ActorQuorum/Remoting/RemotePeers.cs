@@ -125,6 +125,11 @@ internal sealed partial class RemotePeers : IPeers
         ? new(member, peer.IsConnected) { Announcement = PeerSocketRegistry.Get(_system).FindAnnouncement(peer.Address) }
         : new(member, IsConnected: false);
 
+    public Task<MembershipAnnouncement?> ProbeAsync(MemberContact node) =>
+        PeerSocketRegistry.Get(_system).IsInUse && HostAndPort.TryParse(node.PeerAddress) is { } address
+            ? Task.Run(() => PeerProbe.AskAsync(address.OrLoopback(), Tls?.Loaded))
+            : Task.FromResult<MembershipAnnouncement?>(null);
+
     public string? GetDialledAddress(MemberId member) => _peers.TryGetValue(member, out var peer) ? Format(peer.Address) : null;
 
     public bool? TakesBackups(MemberId member) => _peers.GetValueOrDefault(member)?.TakesBackups;

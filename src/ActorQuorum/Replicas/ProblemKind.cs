@@ -87,9 +87,6 @@ internal enum ProblemKind
     /// <summary>Another cluster counts the node as its member.</summary>
     OtherCluster = 30,
 
-    /// <summary>A former member was also restored or recovered, and now forms a separate cluster.</summary>
-    RecoveredTwice = 31,
-
     /// <summary>The data directory is a copy, and the node has not caught up with a leader yet.</summary>
     CopiedDirectory = 32,
 

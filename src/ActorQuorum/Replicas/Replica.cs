@@ -43,6 +43,7 @@ internal sealed class Replica(
             StoredMembers = storage.Durable.LatestMembership(),
             CatchUp = new(storage.RecoveredIndex),
             Values = store.Values,
+            IsInMemory = options.Storage == StorageKind.Memory,
             IsReportedRemoved = FindRemovalMarker(options, storage) is { Exists: true },
         };
 
@@ -221,10 +222,11 @@ internal sealed class Replica(
         // A candidate has not applied its log yet, which can contain an earlier skip.
         var logged = FreshNumbers.FindReachedRevision(View.State.View.Revision, storage.Durable.Entries);
 
-        // A seed is the snapshot from which a restored cluster bootstraps. Restoring a backup raises its term, and an import does not.
+        // A seed is the snapshot from which a restored cluster bootstraps. Only after an import is that cluster its own origin.
         return new(time, () => Math.Max(logged, View.State.View.Revision), ElectionLogger)
         {
-            IsImportedFromEtcd = storage.Durable.Snapshot is { IsSeed: true } seed && seed.Term < RollbackFence.MinRestoredTerm,
+            IsImportedFromEtcd = storage.Durable.Snapshot is { IsSeed: true, Membership.Lineage: { } lineage }
+                && lineage.Origin.Id == storage.ClusterId,
         };
     }
 }

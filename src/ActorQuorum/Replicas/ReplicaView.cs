@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Values;
@@ -29,6 +30,7 @@ internal sealed class ReplicaView(
     private volatile bool _isStopping;
     private volatile int _maxMemberCount;
     private bool _wasMember;
+    private ClusterLineage? _recordedLineage;
     private volatile CoreStatus _core = CoreStatus.Initial;
     private volatile PublishedState _state = initialState;
     private volatile DiskSpace _diskSpace;
@@ -59,6 +61,8 @@ internal sealed class ReplicaView(
         {
             _members = value.Find(self.Id) is null ? null : ToMemberInfos(value);
             _isUnlisted = OmitsSelf(value);
+            _recordedLineage = value.Lineage;
+            Announce(Announcement);
         }
     }
 
@@ -74,7 +78,9 @@ internal sealed class ReplicaView(
         get => _core;
         set
         {
+            var isNews = value.Leader.IsNone != _core.Leader.IsNone || value.BootstrapId != _core.BootstrapId;
             _core = value;
+            if (isNews) Announce(Announcement);
             OnPublished();
         }
     }
@@ -237,8 +243,17 @@ internal sealed class ReplicaView(
     /// <summary>Whether a peer has reported this node's removal, and no leader has contacted the node since.</summary>
     public bool IsReportedRemoved { get; set; }
 
-    /// <summary>The last configuration that this process has seen committed, which it announces on incoming connections.</summary>
-    public MembershipAnnouncement? Announcement { get; private set; }
+    /// <summary>
+    /// What this node announces on incoming connections. Until this process has seen a configuration committed, it lists the first members
+    /// at index zero, from which no member concludes its removal.
+    /// </summary>
+    public MembershipAnnouncement Announcement { get; private set; } =
+        new(clusterId, Term: 0, Index: 0, [.. firstMembers.Select(member => member.Id)]);
+
+    public ClusterLineage Lineage => Announcement.Lineage;
+
+    /// <summary>Whether the node loses its data when it stops.</summary>
+    public bool IsInMemory { get; init; }
 
     /// <summary>
     /// Whether a peer's announced membership shows that this node was removed: it omits this node and is newer than this node's whole log.
@@ -253,9 +268,10 @@ internal sealed class ReplicaView(
     {
         _maxMemberCount = Math.Max(_maxMemberCount, configuration.Latest.Members.Length);
         _isUnlisted = OmitsSelf(configuration.Latest);
+        if (configuration.Latest.Lineage?.Cluster.Id == clusterId) _recordedLineage = configuration.Latest.Lineage;
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
         _members = ToMemberInfos(configuration.Latest);
-        Announcement = new(clusterId, Core.LastTerm, Core.LastIndex, [.. configuration.Latest.Members.Select(member => member.Id)]);
+        Announce(new(clusterId, Core.LastTerm, Core.LastIndex, [.. configuration.Latest.Members.Select(member => member.Id)]));
         CommittedClientAddress = configuration.Latest.Find(self.Id)?.Contact.ClientAddress;
 
         // A joining node may replay a configuration from before it was added, so a missing entry means removal only if the node was listed
@@ -267,6 +283,11 @@ internal sealed class ReplicaView(
 
     /// <inheritdoc cref="AdvertisedAddresses.Of(ClusterMember)"/>
     public MemberInfo ToMemberInfo(ClusterMember member) => _addresses.Of(member);
+
+    private void Announce(MembershipAnnouncement membership) => Announcement = membership with
+    {
+        Lineage = ClusterLineage.Of(new(clusterId, _core.BootstrapId), _recordedLineage), MayHaveQuorum = !_core.Leader.IsNone,
+    };
 
     private void OnPublished()
     {

@@ -11,8 +11,8 @@ namespace ActorQuorum.Replicas;
 /// for a restore, so that they rise even if the same files are restored twice. The Raft core calls it when it has detected such a rollback.
 /// </summary>
 /// <remarks>
-/// Clients and members of every release read a term of at least <see cref="MinRestoredTerm"/> as "created by a restore or a recovery".
-/// A cluster that was only copied must stay below that term, so its clock counts seconds since 2020 instead of milliseconds since 1970.
+/// The previous release reads a term of at least <see cref="MinRestoredTerm"/> as "created by a restore or a recovery". A cluster that
+/// was only copied must stay below that term, so its clock counts seconds since 2020 instead of milliseconds since 1970.
 /// </remarks>
 internal sealed class RollbackFence(TimeProvider time, Func<long> getRevision, ILogger logger) : IRollbackFence
 {

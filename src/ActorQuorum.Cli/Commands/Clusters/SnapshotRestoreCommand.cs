@@ -3,6 +3,7 @@ using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.EtcdSnapshots;
 using ActorQuorum.DataDirectories.Offline;
@@ -43,6 +44,7 @@ internal sealed class SnapshotRestoreCommand
     };
 
     private readonly Option<bool> _skipHashCheck = CreateSkipHashCheck();
+    private readonly RestoreIntentOptions _intent = new("--drill", "Create a fork, which replaces no cluster, to test a backup.");
     private readonly ConfigurationOptions _configuration = new();
     private readonly EtcdRestoreFlags _etcd = new();
 
@@ -63,9 +65,7 @@ internal sealed class SnapshotRestoreCommand
         Print($"The new cluster is named {options.ClusterName}, and has the ID {identity.ClusterId:x16}. Its members are: {names}.");
         Console.WriteLine(options.Members.Count == 1
             ? "Start the node with the same name and cluster name."
-            : "Before you start this member, make sure that no cluster from an earlier restore of this file is running: "
-                + "it has the same ID, and this member would rejoin it.\n"
-                + "Restore the same file with the same options on every member, and check that each prints this ID.\n"
+            : "Restore the same file with the same options on every member, and check that each prints this ID.\n"
                 + "Then start them all. The cluster elects its first leader when all members are running.");
     }
 
@@ -73,7 +73,8 @@ internal sealed class SnapshotRestoreCommand
     {
         var command = new DocumentedCommand(
             "restore",
-            "Creates the data directory of a new cluster from a snapshot. The cluster gets a new ID. An ActorQuorum snapshot is restored "
+            "Creates the data directory of a new cluster from a snapshot. The new cluster replaces the snapshot's cluster, which must "
+            + "have no quorum, unless you pass --drill or use another cluster.id. An ActorQuorum snapshot is restored "
             + "as a single-node cluster with a higher term and revision, so restore only one member and add the others, or use "
             + "--all-members. Restore an etcd snapshot on every member, as with etcdutl.",
             "aq snapshot restore backup.snap -c config/n1.conf",
@@ -82,6 +83,7 @@ internal sealed class SnapshotRestoreCommand
         {
             _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck,
         };
+        _intent.AddTo(command);
         _configuration.AddTo(command);
         _etcd.AddTo(command);
         command.SetAction(parsed => OfflineNode.Run(() => Restore(parsed)));
@@ -111,7 +113,10 @@ internal sealed class SnapshotRestoreCommand
         var change = new RevisionChange(parsed.GetValue(_bump), parsed.GetValue(_markCompacted));
         if (change.Bump is < 0 or > RevisionChange.MaxBump)
             throw new CommandFailedException(ExitCode.Usage, $"{_bump.Name} must be between 0 and {RevisionChange.MaxBump}.");
-        var restore = new SnapshotRestore(new LocalFileSystem(), options, OfflineNode.NewIncarnation) { Change = change };
+        var restore = new SnapshotRestore(new LocalFileSystem(), options, OfflineNode.NewIncarnation)
+        {
+            Change = change, Intent = _intent.GetValue(parsed),
+        };
         using var file = SnapshotSummary.Open(path);
 
         // An etcd snapshot is a bbolt database file.
@@ -123,16 +128,14 @@ internal sealed class SnapshotRestoreCommand
             };
             Import(EtcdSnapshotReader.Read(file, path, readOptions), restore, options);
         }
-        else if (options.Members.Count > 1 && (parsed.GetValue(_allMembers) || _etcd.HasMembers(parsed)))
-        {
-            var (header, identity) = restore.RestoreInitialMember(file, path);
-            PrintOrigin(options, header);
-            Console.WriteLine(RevisionBumpNotice);
-            PrintInitialMembers(options, identity);
-        }
         else
         {
-            RestoreAlone(file, path, restore, options);
+            var isFork = _intent.Check(restore, options, file, path);
+            if (options.Members.Count > 1 && (parsed.GetValue(_allMembers) || _etcd.HasMembers(parsed)))
+                RestoreInitialMember(file, path, restore, options);
+            else
+                RestoreAlone(file, path, restore, options);
+            OfflineNode.PrintKind(isFork);
         }
 
         OfflineNode.AdviseJoin(options);
@@ -159,7 +162,7 @@ internal sealed class SnapshotRestoreCommand
     private static void Import(EtcdSnapshot snapshot, SnapshotRestore restore, NodeOptions options)
     {
         var view = snapshot.Store.View;
-        var identity = restore.RestoreInitialMember(snapshot);
+        var identity = restore.RestoreInitialMember(snapshot, DateTimeOffset.UtcNow);
         foreach (var warning in snapshot.Warnings) Warn(warning);
         if (snapshot.LargestBytes > options.Limits.RequestSizeBytes)
         {
@@ -174,6 +177,15 @@ internal sealed class SnapshotRestoreCommand
             Authentication is {(view.Auth.IsEnabled ? "enabled" : "disabled")}.
             """);
         Console.WriteLine("Its revision jumps ahead at the first election, so that fencing tokens keep increasing.");
+        PrintInitialMembers(options, identity);
+        if (restore.Intent == ClusterIntent.Fork) OfflineNode.PrintKind(isFork: true);
+    }
+
+    private static void RestoreInitialMember(IFile file, string path, SnapshotRestore restore, NodeOptions options)
+    {
+        var (header, identity) = restore.RestoreInitialMember(file, path, DateTimeOffset.UtcNow);
+        PrintOrigin(options, header);
+        Console.WriteLine(RevisionBumpNotice);
         PrintInitialMembers(options, identity);
     }
 

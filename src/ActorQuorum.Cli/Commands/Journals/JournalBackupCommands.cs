@@ -4,6 +4,8 @@ using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine.Journal;
@@ -38,7 +40,7 @@ internal static class JournalBackupCommands
                 + "If the nodes share that file, write CLUSTER/NODE=FILE.",
             Arity = ArgumentArity.OneOrMore,
         };
-        var isCopy = new Option<bool>("--copy") { Description = "Restore a copy for a drill: reject the original's addresses." };
+        var intent = new RestoreIntentOptions("--copy", "Restore forks for a drill, and reject the original's addresses.");
         var clusters = new ClusterOptions();
         clusters.Clusters.Description = "The new endpoints of a cluster. You can repeat this option.";
         var command = new DocumentedCommand(
@@ -55,9 +57,11 @@ internal static class JournalBackupCommands
             ],
         };
         foreach (var argument in (Argument[])[folder, nodes]) command.Add(argument);
-        foreach (var option in (Option[])[clusters.Clusters, isCopy]) command.Add(option);
+        command.Add(clusters.Clusters);
+        intent.AddTo(command);
         command.SetAction((parsed, _) => RestoreAsync(
-            parsed.GetRequiredValue(folder), parsed.GetRequiredValue(nodes), clusters.GetValue(parsed).Endpoints, parsed.GetValue(isCopy)));
+            parsed.GetRequiredValue(folder), parsed.GetRequiredValue(nodes), clusters.GetValue(parsed).Endpoints, intent,
+            intent.GetValue(parsed)));
         return command;
     }
 
@@ -150,7 +154,8 @@ internal static class JournalBackupCommands
     /// Restores the chosen clusters. Each cluster's endpoints come from <c>--cluster</c> if given, otherwise from the node configurations
     /// if all clusters are restored at once, and otherwise from the backup.
     /// </summary>
-    private static async Task<int> RestoreAsync(string folder, string[] nodes, Dictionary<string, string[]> given, bool isCopy)
+    private static async Task<int> RestoreAsync(
+        string folder, string[] nodes, Dictionary<string, string[]> given, RestoreIntentOptions intentOptions, ClusterIntent? intent)
     {
         var index = BackupIndex.Read(folder);
         OrderedDictionary<string, NodeOptions> targets = [];
@@ -162,12 +167,13 @@ internal static class JournalBackupCommands
         if (targets.Values.DistinctBy(options => Path.GetFullPath(options.DataDirectory)).Count() < targets.Count)
             throw UsageError("two clusters have the same data directory. Give each its own node.data-dir");
         var endpoints = index.Endpoints.ToDictionary(cluster => cluster.Key, cluster => ChooseEndpoints(cluster.Key, cluster.Value));
-        ValidateEndpoints(index, endpoints, targets, isCopy);
-        foreach (var name in targets.Keys) OfflineNode.Run(() => Verify(BackupIndex.GetPath(folder, name)));
+        ValidateEndpoints(index, endpoints, targets, isCopy: intent == ClusterIntent.Fork);
+        var forks = targets.Keys.Where(name => OfflineNode.Run(() => Check(name))).ToList();
         foreach (var (name, options) in targets)
         {
-            await ClusterRestore.RunAsync(index, BackupIndex.GetPath(folder, name), options, endpoints);
+            await ClusterRestore.RunAsync(index, BackupIndex.GetPath(folder, name), CreateRestore(name), options, endpoints);
             Console.WriteLine($"Restored {name} as the node {options.Name} in {Path.GetFullPath(options.DataDirectory)}.");
+            OfflineNode.PrintKind(forks.Contains(name));
         }
 
         foreach (var (name, list) in endpoints)
@@ -175,18 +181,23 @@ internal static class JournalBackupCommands
         Console.WriteLine("Start each node, and add the other members with `aq member add`. Then start the application.");
         return ExitCode.Ok;
 
+        SnapshotRestore CreateRestore(string name) =>
+            new(new LocalFileSystem(), targets[name], OfflineNode.NewIncarnation) { Intent = intent };
+
+        bool Check(string name)
+        {
+            var path = BackupIndex.GetPath(folder, name);
+            SnapshotSummary.ReadAndVerify(path);
+            using var file = SnapshotSummary.Open(path);
+            return intentOptions.Check(CreateRestore(name), targets[name], file, path);
+        }
+
         string ChooseEndpoints(string name, string recorded)
         {
             if (given.TryGetValue(name, out var list)) return string.Join(',', list);
             if (targets.Count < index.Endpoints.Count) return recorded;
             return string.Join(',', targets[name].Members.Select(member => member.ClientAddress).Where(address => address.Length > 0));
         }
-    }
-
-    private static int Verify(string path)
-    {
-        SnapshotSummary.ReadAndVerify(path);
-        return ExitCode.Ok;
     }
 
     /// <summary>

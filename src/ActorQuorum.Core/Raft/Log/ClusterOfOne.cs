@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Core.Raft.Log;
@@ -20,7 +21,9 @@ internal static class ClusterOfOne
     /// </param>
     /// <param name="contact">The member's name and addresses.</param>
     /// <param name="minTerm">The lowest term to continue in. The old cluster may have used terms that this disk does not show.</param>
-    public static DurableState Create(DurableState current, Voter self, MemberContact contact, long minTerm = 0)
+    /// <param name="lineage">The new cluster's lineage.</param>
+    public static DurableState Create(
+        DurableState current, Voter self, MemberContact contact, long minTerm = 0, ClusterLineage? lineage = null)
     {
         var snapshot = current.Snapshot;
         Invariant.Check(
@@ -35,7 +38,7 @@ internal static class ClusterOfOne
             {
                 IsVoter = true, Session = index, Contact = contact.IsWithinBounds ? contact : MemberContact.Unknown,
             },
-        ]);
+        ]).WithLineage(lineage);
         return new(
             // The member may vote immediately (Proven), and is recorded as the new cluster's only initial member.
             new(term, MemberId.None, Proven: true, membership.Voters),

@@ -64,17 +64,17 @@ internal sealed class MembershipHistory(Membership founding)
     /// </summary>
     public void SetFoundingMembership(Membership membership)
     {
-        if (_configurations[0].Index == 0) _configurations[0] = (0, membership);
+        if (_configurations[0].Index == 0) _configurations[0] = (0, membership.WithLineage(_configurations[0].Membership.Lineage));
     }
 
     /// <summary>
     /// Starts a new history with the configuration in a snapshot. If the snapshot has none, or is a "seed" (a restored backup that a new
-    /// cluster starts from), the initial configuration applies instead.
+    /// cluster starts from), the initial configuration applies instead, with the seed's lineage.
     /// </summary>
     public void Restart(SnapshotMetadata metadata)
     {
         var hasNone = metadata.IsSeed || metadata.Membership.Members.IsEmpty;
-        var membership = hasNone ? _configurations[0].Membership : metadata.Membership;
+        var membership = hasNone ? _configurations[0].Membership.WithLineage(metadata.Membership.Lineage) : metadata.Membership;
         _configurations.Clear();
         _configurations.Add((metadata.IsSeed ? 0 : metadata.Index, membership));
         _compactedInitialMembers = metadata.Founding;

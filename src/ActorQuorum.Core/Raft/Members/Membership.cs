@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core.Clusters;
 
 namespace ActorQuorum.Core.Raft.Members;
 
@@ -37,6 +38,11 @@ internal sealed class Membership
     /// <summary>The voters of C_old during joint consensus, otherwise none.</summary>
     public ImmutableArray<Voter> Outgoing { get; }
 
+    /// <summary>
+    /// Recorded when a cluster is created from existing data, and kept by every later configuration. Null for any other cluster.
+    /// </summary>
+    public ClusterLineage? Lineage { get; init; }
+
     public IEnumerable<ClusterMember> Learners => Members.Where(member => member.IsLearner);
 
     /// <summary>Whether the cluster is in joint consensus (C_old,new).</summary>
@@ -71,10 +77,12 @@ internal sealed class Membership
 
     /// <summary>Maps each member through <paramref name="selector"/>, and drops the members that map to null.</summary>
     public Membership Select(Func<ClusterMember, ClusterMember?> selector) =>
-        new([.. Members.Select(selector).OfType<ClusterMember>()]);
+        new([.. Members.Select(selector).OfType<ClusterMember>()]) { Lineage = Lineage };
 
     public Membership With(IEnumerable<ClusterMember> newcomers) =>
-        new([.. Members.Concat(newcomers).OrderBy(member => member.Id)]);
+        new([.. Members.Concat(newcomers).OrderBy(member => member.Id)]) { Lineage = Lineage };
+
+    public Membership WithLineage(ClusterLineage? lineage) => new(Members) { Lineage = lineage };
 
     /// <summary>
     /// Whether the members for which <paramref name="predicate"/> is true are a quorum. During joint consensus, they must be a

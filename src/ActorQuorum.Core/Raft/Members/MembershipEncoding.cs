@@ -1,17 +1,20 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core.Clusters;
 
 namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>
 /// Encodes and decodes Raft cluster configurations. The original format is a list of (member ID, incarnation) pairs, called bindings, where
 /// the incarnation identifies the member's data directory. It is still used when those pairs describe the whole configuration. The newer
-/// format starts with eight zero bytes, which are never a valid ID, followed by a version number.
+/// format starts with eight zero bytes, which are never a valid ID, followed by a version number. Its version 3 ends with the
+/// cluster's lineage, and is used only if one is recorded.
 /// </summary>
 internal static class MembershipEncoding
 {
     /// <summary>The newest version. The original format counts as version 1.</summary>
-    public const byte Version = 2;
+    public const byte Version = 3;
 
+    private const byte VersionWithoutLineage = 2;
     private const int BytesPerVoter = 16;
     private const byte VoterFlag = 1;
     private const byte OutgoingFlag = 2;
@@ -19,16 +22,17 @@ internal static class MembershipEncoding
     public static byte[] Encode(Membership membership)
     {
         var writer = new ByteWriter();
-        if (membership.Members.All(IsPlain))
+        if (membership.Lineage is null && membership.Members.All(IsPlain))
         {
             foreach (var member in membership.Members) WriteBinding(writer, new(member.Id, member.Incarnation));
             return writer.ToArray();
         }
 
         writer.WriteUInt64(0);
-        writer.WriteByte(Version);
+        writer.WriteByte(membership.Lineage is null ? VersionWithoutLineage : Version);
         writer.WriteUInt16(membership.Members.Length);
         foreach (var member in membership.Members) Write(writer, member);
+        writer.WriteBytes(membership.Lineage?.Encode());
         return writer.ToArray();
     }
 
@@ -42,13 +46,15 @@ internal static class MembershipEncoding
         var reader = new ByteReader(bytes);
         var isOriginalFormat = bytes.Length % BytesPerVoter == 0 && bytes[..8].ContainsAnyExcept((byte)0);
         if (isOriginalFormat) return TryReadBindings(bytes, out var voters) && IsOrdered(membership = new(voters));
-        if (reader.ReadUInt64() != 0 || reader.ReadByte() != Version) return false;
+        var version = reader.ReadUInt64() == 0 ? reader.ReadByte() : 0;
+        if (version is not (VersionWithoutLineage or Version)) return false;
         var count = reader.ReadUInt16();
         if (count is 0 or > Membership.MaxMembers) return false;
         var members = ImmutableArray.CreateBuilder<ClusterMember>(count);
         for (var i = 0; i < count && reader.IsValid; i++) members.Add(Read(ref reader));
+        var lineage = version == Version ? ClusterLineage.Read(ref reader) : null;
         if (!reader.IsDone) return false;
-        membership = new(members.MoveToImmutable());
+        membership = new(members.MoveToImmutable()) { Lineage = lineage };
         return IsOrdered(membership);
     }
 

@@ -238,8 +238,8 @@ internal sealed class LiveStorage : IDisposable
     }
 
     /// <summary>
-    /// Fills in the membership of a cluster that was restored from a backup. The snapshot that the restore wrote (the seed) lists no
-    /// members, so the configured members are used. They are the ones given to the restore, because the cluster ID in the identity file
+    /// Fills in the membership of a cluster that was restored from a backup. The snapshot that the restore wrote (the seed) has no
+    /// addresses, so the configured members are used. They are the ones given to the restore, because the cluster ID in the identity file
     /// matched.
     /// </summary>
     private void SetInitialMembers(ClusterIdentity configured)
@@ -247,7 +247,8 @@ internal sealed class LiveStorage : IDisposable
         if (!Durable.Snapshot.IsSeed) return;
         var initialMembers = configured.Members.Select(member =>
             new ClusterMember(member.Id, 0) { IsVoter = true, Contact = new(member.Name, member.PeerAddress, member.ClientAddress) });
-        Durable = Durable with { Snapshot = Durable.Snapshot with { Membership = Membership.Empty.With(initialMembers) } };
+        var membership = Membership.Empty.With(initialMembers).WithLineage(Durable.Snapshot.Membership.Lineage);
+        Durable = Durable with { Snapshot = Durable.Snapshot with { Membership = membership } };
     }
 
     /// <summary>Closes the value files and unlocks the directory. It does not close the log, which the log writer owns.</summary>

@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Durability.Values;
@@ -40,9 +41,6 @@ internal sealed class OfflineNodeStore : IDisposable
     }
 
     public IdentityFile Identity => _directory.Identity;
-
-    /// <summary>Whether another member had told this node that it was removed.</summary>
-    public bool HasRemovalMarker => new RemovalMarker(_files, _directory.Root, _directory.Incarnation).Exists;
 
     /// <summary>Opens the data directory of the configured node.</summary>
     /// <exception cref="DataDirectoryException">The directory does not exist, belongs to another node, or its node is running.</exception>
@@ -91,6 +89,10 @@ internal sealed class OfflineNodeStore : IDisposable
         return new StoredState(_storage.Snapshot, _storage.Durable) { Source = _storage };
     }
 
+    /// <summary>Returns the lineage of the cluster that the directory belongs to.</summary>
+    public ClusterLineage GetLineage(StoredState stored) => ClusterLineage.Of(
+        new(Identity.ClusterId, HardState.ComputeFingerprint(stored.Durable.State.Founding)), stored.Durable.LatestMembership().Lineage);
+
     /// <summary>
     /// Turns the node into a single-member ("solo") cluster, with a new cluster ID and a higher term, so that members of the old cluster
     /// ignore it. It keeps all entries of its log, because a single node cannot know which ones were committed. Its revision and its term
@@ -105,15 +107,16 @@ internal sealed class OfflineNodeStore : IDisposable
     /// The directory has no entries, or the disk has no space for a copy of the data. Nothing was changed.
     /// </exception>
     public IdentityFile MakeSolo(
-        StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now, IEnumerable<LostKey>? discarded =
-            null)
+        StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now,
+        IEnumerable<LostKey>? discarded = null, ClusterIntent intent = ClusterIntent.Fork)
     {
         if (stored.LastIndex == 0)
             throw new DataDirectoryException(
                 $"{_directory.Root} has no log entries yet. Start a new node with its own configuration instead.");
+        var lineage = GetLineage(stored).Derive(intent, DataDirectory.NextNonZero(newClusterId), now.ToUnixTimeMilliseconds());
         IdentityFile identity = Identity with
         {
-            ClusterId = DataDirectory.NextNonZero(newClusterId),
+            ClusterId = lineage.Cluster.Id,
             Incarnation = DataDirectory.NextNonZero(newIncarnation),
             Era = Identity.Era + 1,
             IsReset = false,
@@ -125,7 +128,7 @@ internal sealed class OfflineNodeStore : IDisposable
         try
         {
             MakeSoloDirectory(
-                _files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now, [skip, .. discardCommands]);
+                _files, _directory.Root, identity, lineage, _configured.Self, stored, _segmentSizeBytes, now, [skip, .. discardCommands]);
             return identity;
         }
         catch (ValueUnavailableException failure)
@@ -155,14 +158,15 @@ internal sealed class OfflineNodeStore : IDisposable
 
     /// <summary>Replaces the directory's content with that of a single-member cluster, whose log ends with the given commands.</summary>
     public static void MakeSoloDirectory(
-        IFileSystem files, string root, IdentityFile identity, MemberInfo self, StoredState stored,
+        IFileSystem files, string root, IdentityFile identity, ClusterLineage lineage, MemberInfo self, StoredState stored,
         long segmentSizeBytes, DateTimeOffset now, IEnumerable<ReadOnlyMemory<byte>> commands)
     {
         DurableState soloState = ClusterOfOne.Create(
             stored.Durable,
             new Voter(identity.Member, identity.Incarnation),
             new MemberContact(self.Name, self.PeerAddress, self.ClientAddress),
-            stored.GetNewTerm(now));
+            stored.GetNewTerm(now),
+            lineage);
 
         // Skipping revisions must be a command, because the revision is known only after the log is applied, which may need the
         // application's processors. The only member runs this release, so the feature level can be raised without a leader.

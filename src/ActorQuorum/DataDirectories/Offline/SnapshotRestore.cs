@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories.EtcdSnapshots;
@@ -34,6 +35,21 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
 
     public RevisionChange Change { get; init; }
 
+    /// <summary>What the operator has asked for, or null to go by the cluster's name (see <see cref="GetIntent"/>).</summary>
+    public ClusterIntent? Intent { get; init; }
+
+    /// <summary>
+    /// Returns what restoring a backup means. Unless the operator says otherwise, another <c>cluster.id</c> makes a fork. A backup does not
+    /// store that name, but its members' IDs are hashes of it.
+    /// </summary>
+    public ClusterIntent GetIntent(SnapshotHeader backup)
+    {
+        var hasSameName = backup.Metadata.Membership.Members.Any(member =>
+            _configured.Members.Any(configured => configured.Id == member.Id) || ClusterIdentity.BelongsToCluster(
+                options.ClusterName, new(member.Id, member.Contact.Name, member.Contact.PeerAddress, member.Contact.ClientAddress)));
+        return Intent ?? (hasSameName ? ClusterIntent.Recover : ClusterIntent.Fork);
+    }
+
     /// <summary>
     /// Makes the node a single-node cluster with a new cluster id, a higher term and a higher revision, and closes the snapshot. Other
     /// members can be added afterwards.
@@ -46,11 +62,12 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         var (header, store) = (backup.Header, backup.Store);
         BeginNewCluster(store, header.Index);
         directory.Lock();
-        var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
+        var lineage = header.Lineage.Derive(GetIntent(header), DataDirectory.NextNonZero(newClusterId), now.ToUnixTimeMilliseconds());
+        var identity = CreateIdentity(lineage.Cluster.Id);
         var stored = new OfflineNodeStore.StoredState(
             store, CreateEmptyLogAfter(header.Metadata, HardState.Initial)) { SavedAt = header.Created };
         WriteOrRemove(identity, () => OfflineNodeStore.MakeSoloDirectory(
-            files, options.DataDirectory, identity, _configured.Self, stored, options.Log.SegmentSizeBytes, now,
+            files, options.DataDirectory, identity, lineage, _configured.Self, stored, options.Log.SegmentSizeBytes, now,
             Change.ToCommands(store.Revision, new FreshNumbers(now, header.Created).SkipFrom(store.Revision))));
         return (header, identity);
     }
@@ -59,7 +76,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     /// Makes the node an initial member of a new cluster of all configured members, and closes the snapshot. All members must compute the
     /// same state, so the revision and the term rise by fixed amounts here, and the first leader then advances them to its clock.
     /// </summary>
-    public (SnapshotHeader Head, IdentityFile Identity) RestoreInitialMember(IFile snapshot, string path)
+    public (SnapshotHeader Head, IdentityFile Identity) RestoreInitialMember(IFile snapshot, string path, DateTimeOffset now)
     {
         using var directory = new TargetDirectory(files, options);
         using var backup = directory.Read(snapshot, path);
@@ -70,17 +87,22 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         // raising it could put it ahead of the clock, so that a later restore would choose a lower number.
         var term = header.Term < FreshNumbers.Earliest.Term.Target ? numbers.Term.ApplyTo(header.Term) : header.Term;
         NumberSkip? skip = store.Revision < FreshNumbers.Earliest.SkipFrom(0).Target ? numbers.SkipFrom(0) : null;
-        return (header, WriteSeed(directory, store, header.Index, term, skip, hash, header.Created));
+        var id = PrepareSeed(store, header.Index, term, skip, hash);
+        var lineage = header.Lineage.Derive(GetIntent(header), id, now.ToUnixTimeMilliseconds());
+        return (header, WriteSeed(directory, store, header.Index, term, lineage, header.Created));
     }
 
     /// <summary>
     /// Makes the node an initial member of a new cluster of all configured members. The first leader then skips revisions, because etcd
-    /// may have continued after its snapshot.
+    /// may have continued after its snapshot. The cluster is its own origin, because the snapshot does not identify etcd's cluster.
     /// </summary>
-    public IdentityFile RestoreInitialMember(EtcdSnapshot snapshot)
+    public IdentityFile RestoreInitialMember(EtcdSnapshot snapshot, DateTimeOffset now)
     {
         using var directory = new TargetDirectory(files, options);
-        return WriteSeed(directory, snapshot.Store, snapshot.Index, snapshot.Term, skip: null, snapshot.Hash, DateTimeOffset.UnixEpoch);
+        var id = PrepareSeed(snapshot.Store, snapshot.Index, snapshot.Term, skip: null, snapshot.Hash);
+        var lineage = ClusterLineage.Of(default, recorded: null).Derive(Intent ?? ClusterIntent.Recover, id, now.ToUnixTimeMilliseconds());
+        return WriteSeed(
+            directory, snapshot.Store, snapshot.Index, snapshot.Term, lineage with { Origin = lineage.Cluster }, DateTimeOffset.UnixEpoch);
     }
 
     /// <summary>Gives the state the current feature level, and makes it choose its own key for signing login tokens.</summary>
@@ -94,20 +116,27 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         new(state, []) { Base = new(snapshot.Index, snapshot.Term, IsReset: false), Snapshot = snapshot };
 
     /// <summary>
-    /// Writes the state as a seed: a snapshot without a membership, from which the initial members bootstrap. The cluster ID is a hash of
-    /// the members' names, the file and the resulting state, so only nodes that agree on all three can form a cluster
-    /// (docs/internals/protocols.md, "Bootstrap a cluster on restored data").
+    /// Turns the state into that of a new cluster, and returns a hash of the members' names, the file and that state. The cluster ID is
+    /// made from the hash, so only nodes that agree on all three can form a cluster (docs/internals/protocols.md, "Bootstrap a cluster on
+    /// restored data").
     /// </summary>
-    private IdentityFile WriteSeed(
-        TargetDirectory directory, KeyValueStore store, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
+    private ulong PrepareSeed(KeyValueStore store, long index, long term, NumberSkip? skip, byte[] hash)
     {
         BeginNewCluster(store, index);
 
         // Ignore the results, because the only possible rejection is that the store is already compacted at its revision.
         foreach (var command in Change.ToCommands(store.Revision, skip)) store.Apply(index, command);
-        var origin = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(store.View)}";
-        var identity = CreateIdentity(Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(origin)))));
-        var durable = CreateEmptyLogAfter(new(index, term, Membership.Empty, []), HardState.Initial with { Term = term });
+        var inputs = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(store.View)}";
+        return Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(inputs))));
+    }
+
+    /// <summary>Writes the state as a seed: a snapshot whose members have no data directories yet, and bootstrap from it.</summary>
+    private IdentityFile WriteSeed(
+        TargetDirectory directory, KeyValueStore store, long index, long term, ClusterLineage lineage, DateTimeOffset created)
+    {
+        var identity = CreateIdentity(lineage.Cluster.Id);
+        var membership = Membership.Unbound([.. _configured.Members.Select(member => member.Id).Order()]).WithLineage(lineage);
+        var durable = CreateEmptyLogAfter(new(index, term, membership, []), HardState.Initial with { Term = term });
         directory.Lock();
         WriteOrRemove(identity, () => DataDirectoryReset.Begin(
             files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, store, durable, created));

@@ -77,7 +77,7 @@ internal sealed class AutomaticBackups
         _thread = new(time, _stop.Token);
         _folder = new(options.Backup.Directory!, options.ClusterName, options.Name) { DeleteFile = DeleteFile };
         _writer = new(_folder, options, getFreeBytes, time, _thread.OnProgress);
-        _origins = new(options, time, _thread.OnProgress);
+        _origins = new(options, _thread.OnProgress);
         _command = options.Backup.Command is null ? null : new(options, _thread, time, _logger);
     }
 
@@ -262,9 +262,7 @@ internal sealed class AutomaticBackups
         var backup = _undelivered!;
         if (_command is not null)
         {
-            // A drill is a test cluster that was restored next to the original.
-            var isDrill = await UseFolderAsync(() => _origins.IsDrill(_folder.List(), backup)).ConfigureAwait(false);
-            await _command.RunAsync(backup, replica.Storage.ClusterId, isDrill, _stop.Token).ConfigureAwait(false);
+            await _command.RunAsync(backup, replica.View.Lineage, _stop.Token).ConfigureAwait(false);
             var isMoved = await UseFolderAsync(() => !File.Exists(backup.Path)).ConfigureAwait(false);
             _last = _last! with { IsMovedByCommand = isMoved };
         }

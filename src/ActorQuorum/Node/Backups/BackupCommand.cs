@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.RoleScripting;
 using Microsoft.Extensions.Logging;
 
@@ -14,14 +15,14 @@ internal sealed class BackupCommand(NodeOptions options, BackupThread thread, Ti
     private readonly ScriptRunner _runner = new(options.Name, options.ClusterName, options.Backup.CommandTimeout, time, log);
 
     /// <summary>
-    /// Runs the command. A restore drill (a test cluster restored next to the original) gets a different cluster name in its environment,
-    /// so that its uploads do not mix with those of the original.
+    /// Runs the command. A fork, such as a restore drill, gets a different cluster name in its environment, so that its uploads do not mix
+    /// with those of the original.
     /// </summary>
     /// <exception cref="IOException">The command has failed.</exception>
-    public async Task RunAsync(StoredBackup backup, ulong clusterId, bool isDrill, CancellationToken stopping)
+    public async Task RunAsync(StoredBackup backup, ClusterLineage lineage, CancellationToken stopping)
     {
-        Dictionary<string, string?> environment = new() { ["ACTORQUORUM_CLUSTER_ID"] = $"{clusterId:x}" };
-        if (isDrill) environment["ACTORQUORUM_CLUSTER"] = $"{options.ClusterName}-{clusterId:x}";
+        Dictionary<string, string?> environment = new() { ["ACTORQUORUM_CLUSTER_ID"] = $"{lineage.Cluster.Id:x}" };
+        if (lineage.IsFork) environment["ACTORQUORUM_CLUSTER"] = $"{options.ClusterName}-{lineage.Cluster.Id:x}";
         var running = await thread.RunAsync(_script.Path, StartAsync).ConfigureAwait(false);
         if (!await running.ConfigureAwait(false)) throw new IOException($"backup.command failed for {backup.Path}");
 

@@ -1,4 +1,3 @@
-using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.LocalFiles;
 
@@ -12,16 +11,11 @@ namespace ActorQuorum.Node.Backups;
 /// <param name="BootstrapId">
 /// The highest incarnation (time-based data directory ID) among the initial members. A later bootstrap has a higher value.
 /// </param>
-/// <param name="IsRebuilt">Whether a restore, <c>aq recover</c> or <c>aq solo</c> created the cluster.</param>
-internal sealed record BackupOrigin(ulong ClusterId, ulong BootstrapId, bool IsRebuilt)
+internal sealed record BackupOrigin(ulong ClusterId, ulong BootstrapId)
 {
-    /// <summary>
-    /// Reads the origin from a header, in which <c>Founding</c> lists the initial members. A rebuilt cluster is recognized by its term,
-    /// because a restore or recovery raises the term further than elections ever could.
-    /// </summary>
-    public static BackupOrigin Of(SnapshotHeader header) => new(
-        header.ClusterId, header.Metadata.Founding.Select(initialMember => initialMember.Incarnation).DefaultIfEmpty().Max(),
-        IsRebuilt: header.Term >= FreshNumbers.WithoutClock.Term.Fallback);
+    /// <summary>Reads the origin from a header, in which <c>Founding</c> lists the initial members.</summary>
+    public static BackupOrigin Of(SnapshotHeader header) =>
+        new(header.ClusterId, header.Metadata.Founding.Select(initialMember => initialMember.Incarnation).DefaultIfEmpty().Max());
 
     /// <summary>Returns null if the file cannot be read.</summary>
     public static BackupOrigin? Read(string path)

@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
 
 namespace ActorQuorum.Node.Backups;
 
@@ -8,7 +7,7 @@ namespace ActorQuorum.Node.Backups;
 /// prefixes, for example after data loss or during a restore drill (a test cluster restored next to the original), and must not prune each
 /// other's backups. It is not thread-safe, and is used only on the <see cref="BackupThread"/>.
 /// </summary>
-internal sealed class BackupOriginResolver(NodeOptions options, TimeProvider time, Action onProgress)
+internal sealed class BackupOriginResolver(NodeOptions options, Action onProgress)
 {
     private const int MaxKnown = 1024;
 
@@ -37,24 +36,10 @@ internal sealed class BackupOriginResolver(NodeOptions options, TimeProvider tim
 
     /// <summary>
     /// Returns the newest backup of an earlier cluster if the cluster of <paramref name="ours"/> started empty, which suggests that data
-    /// was lost.
+    /// was lost. Only such a cluster has the ID that follows from the configuration.
     /// </summary>
     public StoredBackup? FindLostData(List<StoredBackup> all, StoredBackup ours) =>
-        FindOrigin(ours) is { IsRebuilt: false } ? FindEarlier(all, ours) : null;
-
-    /// <summary>
-    /// Whether the cluster of <paramref name="ours"/> is a restore drill, which is assumed when an earlier cluster is still taking backups
-    /// alongside it.
-    /// </summary>
-    public bool IsDrill(List<StoredBackup> all, StoredBackup ours)
-    {
-        if (FindOrigin(ours) is not { } origin || FindEarlier(all, ours) is not { } earlier) return false;
-        var age = time.GetUtcNow() - earlier.Time;
-
-        // The earlier cluster is still active if it took its newest backup after this cluster was created, and within the last two backup
-        // periods.
-        return age >= TimeSpan.Zero && age < Incarnations.GetAge(origin.BootstrapId, time) && age < 2 * options.Backup.Period;
-    }
+        FindOrigin(ours)?.ClusterId == ClusterIdentity.Create(options with { Join = null }).ClusterId ? FindEarlier(all, ours) : null;
 
     /// <summary>
     /// Returns the newest backup of a different cluster that was bootstrapped before the cluster of <paramref name="ours"/>, or null.

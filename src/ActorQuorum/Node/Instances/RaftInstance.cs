@@ -156,9 +156,6 @@ internal sealed partial class RaftInstance
             var actors = new RaftActors(environment.Actors, replica);
             storage.ForgetCommands();
             environment.Open(environment.Actors.Node, view);
-
-            // A restore or a recovery created this cluster, so watch for a former member that was recovered separately.
-            if (storage.IsRebuilt) _ = DuplicateRecoveryMonitor.RunAsync(replica, configured.Members, environment.Lifetime.Completion);
             return new(services, environment, actors, storage, stateMachine, auth) { IsLongReplay = isLongReplay };
         }
         catch

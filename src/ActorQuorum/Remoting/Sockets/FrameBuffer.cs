@@ -72,6 +72,14 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
         return payload;
     }
 
+    /// <summary>Returns the frame for a payload.</summary>
+    public static byte[] AddPrefix(ReadOnlySpan<byte> payload)
+    {
+        byte[] frame = [0, 0, 0, 0, .. payload];
+        BinaryPrimitives.WriteInt32LittleEndian(frame, payload.Length);
+        return frame;
+    }
+
     /// <summary>Reads more bytes. Returns false at the end of the stream.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<bool> FillAsync(CancellationToken cancellationToken = default)

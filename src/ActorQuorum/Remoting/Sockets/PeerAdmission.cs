@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Platform;
@@ -22,8 +21,6 @@ internal sealed class PeerAdmission : IExtension
     public const string UnknownHost = $"{NotForMember}: the caller was removed, or this node has not learned of it yet";
 
     private const string NotForMember = "its certificate is not valid for the host of a member's peer address";
-
-    private const int MaxReplyBytes = 4 << 10;
 
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(1);
@@ -87,23 +84,16 @@ internal sealed class PeerAdmission : IExtension
     /// </summary>
     public async Task ExchangeAnnouncementsAsync(Stream stream, FrameBuffer received, string host, CancellationToken cancellationToken)
     {
-        if (GetAnnouncement()?.ToFrame() is not { } own) return;
-        byte[] prefixed = [0, 0, 0, 0, .. own];
-        BinaryPrimitives.WriteInt32LittleEndian(prefixed, own.Length);
-        await stream.WriteAsync(prefixed, cancellationToken).ConfigureAwait(false);
-
+        await AnnounceAsync(stream, cancellationToken).ConfigureAwait(false);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(s_replyTimeout);
-        while (await received.FillAsync(timeout.Token).ConfigureAwait(false))
-        {
-            for (var frames = received.TakeComplete(MaxReplyBytes); !frames.IsEmpty;)
-            {
-                if (MembershipAnnouncement.Read(FrameBuffer.Split(ref frames)) is not { } reply) continue;
-                OnRejectedCaller(new(host, reply));
-                return;
-            }
-        }
+        if (await MembershipAnnouncement.ReceiveAsync(received, timeout.Token).ConfigureAwait(false) is { } reply)
+            OnRejectedCaller(new(host, reply));
     }
+
+    /// <summary>Sends the announcement on a connection that Akka does not own.</summary>
+    public ValueTask AnnounceAsync(Stream stream, CancellationToken cancellationToken) =>
+        GetAnnouncement() is { } own ? stream.WriteAsync(FrameBuffer.AddPrefix(own.ToFrame()), cancellationToken) : default;
 
     private bool IsForMember(X509Certificate2 certificate, string ownHost) =>
         MemberHosts.Append(ownHost).Any(host => certificate.IsValidFor(host));

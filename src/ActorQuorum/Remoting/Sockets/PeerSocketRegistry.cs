@@ -17,13 +17,20 @@ internal sealed class PeerSocketRegistry : IExtension
     /// <summary>The certificates of these sockets. Null without TLS.</summary>
     public PortTls? Tls { get; set; }
 
+    /// <summary>Whether the node uses these sockets, and not a custom transport.</summary>
+    public bool IsInUse { get; private set; }
+
     public bool IsSlowFrameArriving => _open.Any(association => association.Progress.IsSlowFrameArriving);
 
     public static PeerSocketRegistry Get(ActorSystem system) => system.WithExtension<PeerSocketRegistry, Provider>();
 
     /// <summary>Registers the transport's connections.</summary>
     /// <param name="open">A live view of the open connections, which any thread can enumerate.</param>
-    public void Observe(IEnumerable<SocketAssociation> open) => _open = open;
+    public void Observe(IEnumerable<SocketAssociation> open)
+    {
+        _open = open;
+        IsInUse = true;
+    }
 
     public PeerQueue MeasureQueue(Address peer) => Find(peer)
         .Select(association => association.Queue)

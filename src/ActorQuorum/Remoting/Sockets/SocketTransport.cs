@@ -249,6 +249,14 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
                 throw new IOException("it disconnected before sending a message");
             }
 
+            if (PeerProbe.IsRequest(received.FirstFrame.Span))
+            {
+                await PeerAdmission.Get(System).AnnounceAsync(stream, handshake.Token).ConfigureAwait(false);
+                await stream.DisposeAsync().ConfigureAwait(false);
+                received.Dispose();
+                return;
+            }
+
             var certificate = stream is SslStream secured ? (X509Certificate2)secured.RemoteCertificate! : null;
             if (certificate is not null)
             {

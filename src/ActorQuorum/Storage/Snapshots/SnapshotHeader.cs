@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Platform.Files;
@@ -35,6 +36,9 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
     public long Index => Metadata.Index;
 
     public long Term => Metadata.Term;
+
+    public ClusterLineage Lineage =>
+        ClusterLineage.Of(new(ClusterId, HardState.ComputeFingerprint(Metadata.Founding)), Metadata.Membership.Lineage);
 
     public static ReadOnlySpan<byte> Magic => "AQSNAP\r\n"u8;
 

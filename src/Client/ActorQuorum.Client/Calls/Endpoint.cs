@@ -1,6 +1,7 @@
 using System.Text;
 using ActorQuorum.Client.Streamed;
 using ActorQuorum.Client.Transport;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Tls;

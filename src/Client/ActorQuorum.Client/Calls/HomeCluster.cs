@@ -1,23 +1,21 @@
-using ActorQuorum.Etcd;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Client.Calls;
 
 /// <summary>
-/// Pins a client to one cluster (its home cluster), and decides when the client may switch to a successor, such as a restore from backup at
-/// the same addresses. Without pinning, two replicas of an application could hold the same lock in different clusters. All sessions of one
-/// host or CLI command share an instance.
+/// Pins a client to one cluster (its home cluster), as ZooKeeper's client stays with its ensemble, and decides when the client switches.
+/// Without pinning, two replicas of an application could hold the same lock in different clusters. All sessions of one host or CLI command
+/// share an instance.
 /// </summary>
 /// <remarks>
 /// The class does no I/O. <c>ClusterProbe</c> asks every endpoint which cluster it belongs to, and passes the results to
 /// <see cref="OnProbed"/>:
 /// <list type="number">
 /// <item>A new client adopts the cluster that <see cref="SeenCluster.Choose"/> selects.</item>
-/// <item>A running client keeps its cluster while that cluster responds and is not known to lack a quorum.</item>
-/// <item>Otherwise the successor is the cluster that a new client would choose, if the home cluster has lost most of its addresses, or else
-/// a cluster that was restored later.</item>
-/// <item>The client switches only after a trial period, because a restarting cluster looks like one that no longer exists.</item>
+/// <item>A running client follows a cluster that replaces its own (see <see cref="ClusterLineage"/>).</item>
+/// <item>It chooses anew only if its cluster no longer serves, and either was in memory or has left the client's settings.</item>
 /// </list>
 /// A switch or a rollback ends the current <see cref="ClusterEpoch"/>, which tells watches and locks that their revisions and leases are no
 /// longer valid.
@@ -26,19 +24,11 @@ namespace ActorQuorum.Client.Calls;
 internal sealed class HomeCluster
 #pragma warning restore CA1001
 {
-    private const int MaxRememberedClusters = 64;
-
     /// <summary>
-    /// The trial period: how long a successor must keep responding, with the home cluster unavailable, before the client switches. The
-    /// delay matters behind a load balancer, which may still lead to nodes of the home cluster.
+    /// How long the home cluster must not serve, while another one responds, before the client chooses anew. The delay outlasts an
+    /// election, and lets new connections through a load balancer find the remaining nodes of the home cluster.
     /// </summary>
-    private static readonly TimeSpan s_trialPeriod = TimeSpan.FromSeconds(2);
-
-    /// <summary>
-    /// How long the home cluster must be unavailable in the doubtful cases: the successor has not taken over the home cluster's addresses,
-    /// or was already running before the outage.
-    /// </summary>
-    private static readonly TimeSpan s_longOutage = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan s_trialPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// How long after a switch the other clients may still be using the old cluster. Lock holders switch within this time, because they
@@ -48,9 +38,6 @@ internal sealed class HomeCluster
 
     private readonly Lock _gate = new();
 
-    /// <summary>When each cluster was first seen.</summary>
-    private readonly Dictionary<ClusterFingerprint, long> _firstSeenAt = [];
-
     /// <summary>Cancelled when the current epoch ends.</summary>
     private CancellationTokenSource _ended = new();
     private volatile ClusterEpoch _epoch;
@@ -58,11 +45,8 @@ internal sealed class HomeCluster
     private volatile string? _header;
     private volatile string[]? _configured;
 
-    /// <summary>When the successor's trial period began, or 0 if there is none.</summary>
+    /// <summary>When the trial period began, or 0 if there is none.</summary>
     private long _trialSince;
-
-    /// <summary>When the home cluster's outage began, or 0 if there is none.</summary>
-    private long _outageSince;
 
     public HomeCluster() => _epoch = new(Task.CompletedTask, _ended.Token);
 
@@ -84,14 +68,14 @@ internal sealed class HomeCluster
     /// <summary>Whether the client was logged in when the cluster last responded.</summary>
     public bool HasLogin { get; set; }
 
-    /// <summary>Whether a successor is in its trial period, and will take over unless the home cluster responds.</summary>
-    public bool IsTryingSuccessor
-    {
-        get
-        {
-            lock (_gate) return _trialSince != 0;
-        }
-    }
+    /// <summary>Whether a new client takes a fork even if it has at most half of the addresses.</summary>
+    public bool AcceptsForks { get; init; }
+
+    /// <summary>Whether the client chooses anew once its cluster no longer serves.</summary>
+    public bool MayChooseAnew => _current is { IsInMemory: true } || IsUnlisted;
+
+    /// <summary>Whether the client is about to choose anew, unless its cluster serves again.</summary>
+    public bool IsInTrialPeriod => Volatile.Read(ref _trialSince) != 0;
 
     /// <summary>Whether the settings have changed to addresses at which the cluster has never responded.</summary>
     public bool IsUnlisted { get; private set; }
@@ -103,11 +87,6 @@ internal sealed class HomeCluster
     /// </summary>
     public bool IsForeign(ulong? clusterId) =>
         clusterId > 0 && _current is { Fingerprint.Id: > 0 } home && clusterId != home.Fingerprint.Id;
-
-    /// <summary>Ends the outage. Call it only for a response that needed a quorum.</summary>
-    public void OnQuorumResponse() => Volatile.Write(ref _outageSince, 0);
-
-    public void OnOutage() => Interlocked.CompareExchange(ref _outageSince, Scheduler.Time.GetTimestamp(), 0);
 
     /// <summary>
     /// Records the configured addresses. If none of them is a known address of the home cluster, it returns the former addresses, which the
@@ -123,59 +102,32 @@ internal sealed class HomeCluster
     }
 
     /// <summary>
-    /// Processes the clusters that responded at <paramref name="addresses"/>. Returns the successor to switch to now, or null.
+    /// Processes the clusters that responded at <paramref name="addresses"/>. Returns the cluster to switch to now, or null.
+    /// <paramref name="isHomeServing"/> matters only if the client <see cref="MayChooseAnew"/>.
     /// </summary>
-    public SeenCluster? OnProbed(List<SeenCluster> seen, string[] addresses)
+    public SeenCluster? OnProbed(List<SeenCluster> seen, string[] addresses, bool isHomeServing)
     {
         lock (_gate)
         {
-            // A "blank" cluster is a node without data that is still waiting to join. A client whose home is blank may choose again, and
-            // any other client ignores blank clusters.
-            var hasNoHome = _current is not { IsBlank: false };
-            if (!hasNoHome) seen = seen.FindAll(cluster => !cluster.IsBlank);
-
-            // Below, "chosen" is the cluster that a new client would pick, "homeAsSeen" is the home cluster's response (null if there was
-            // none), and "other" is the chosen cluster if it is not the home cluster.
-            var configured = _configured ?? addresses;
-            var chosen = SeenCluster.Choose(seen, configured);
-            if ((hasNoHome ? chosen : _current) is not { } home) return null;
-
-            var homeAsSeen = seen.Find(cluster => cluster.Fingerprint.Matches(home.Fingerprint));
-            var other = chosen?.Fingerprint.Matches(home.Fingerprint) == false ? chosen : null;
-            if (homeAsSeen is { IsServing: true }) OnQuorumResponse();
-            if (homeAsSeen is null or { IsServing: false }) OnOutage();
-            if (_firstSeenAt.Count >= MaxRememberedClusters) _firstSeenAt.Clear();
-            foreach (var cluster in seen) _firstSeenAt.TryAdd(cluster.Fingerprint, Scheduler.Time.GetTimestamp());
-
-            // Reset the trial timer. The end of this method restores it if there is still a successor.
             var trialSince = Interlocked.Exchange(ref _trialSince, 0);
+            var chosen = SeenCluster.Choose(seen, _configured ?? addresses, AcceptsForks);
+            var isOther = chosen is not null && _current?.Fingerprint.Matches(chosen.Fingerprint) == false;
 
-            // If the home cluster is really a member of the other cluster that lost its disk and bootstrapped alone, switch at once. A
-            // client can have chosen such a node by starting while the real cluster was down.
-            if (other is not null && other.RespondsAtMajorityOf(addresses.Length) && home.IsLostMemberOf(other)) return other;
-
-            // The home cluster responds and is not known to lack a quorum, so keep it.
-            if (homeAsSeen is { LacksQuorum: false })
+            // A blank node does not know its cluster's lineage yet, so a client that has found only such nodes still counts as new.
+            if (_current is not { IsBlank: false } home)
             {
-                Adopt(home.UpdateFrom(homeAsSeen, addresses), other);
-                return null;
+                if (chosen is not null && !isOther) Adopt(chosen, other: null);
+                return isOther ? chosen : null;
             }
 
-            // Find a successor: the other cluster if it has taken over most of the home cluster's addresses, or else one that was restored
-            // later.
-            var isDisplaced = other is not null && home.HasLostMostAddresses(other, configured);
-            if ((isDisplaced ? other : home.FindRecovery(seen)) is not { } next) return null;
+            if (seen.Exists(cluster => cluster.IsBlank)) return null;
+            if (home.FindReplacement(seen) is { } replacement) return replacement;
+            if (seen.Find(cluster => cluster.Fingerprint.Matches(home.Fingerprint)) is { } homeAsSeen)
+                Adopt(home.UpdateFrom(homeAsSeen, addresses), isOther ? chosen : null);
+            if (!isOther || !MayChooseAnew || isHomeServing) return null;
 
-            // A restored cluster that was already running before the outage, and has not taken over the addresses, is probably a test of
-            // the backups. Do not switch to it.
-            var ranBeforeOutage = _firstSeenAt[next.Fingerprint] < Volatile.Read(ref _outageSince);
-            if (ranBeforeOutage && !isDisplaced) return null;
-
-            // Switch once both the required outage and the trial period have passed. The trial starts so that the two can end together.
-            var outage = isDisplaced && !ranBeforeOutage ? s_trialPeriod : s_longOutage;
-            if (GetElapsed(_outageSince) >= outage && GetElapsed(trialSince) >= s_trialPeriod) return next;
-            if (GetElapsed(_outageSince) >= outage - s_trialPeriod)
-                _trialSince = trialSince == 0 ? Scheduler.Time.GetTimestamp() : trialSince;
+            if (trialSince != 0 && Scheduler.Time.GetElapsedTime(trialSince) >= s_trialPeriod) return chosen;
+            _trialSince = trialSince == 0 ? Scheduler.Time.GetTimestamp() : trialSince;
             return null;
         }
     }
@@ -190,9 +142,8 @@ internal sealed class HomeCluster
             if (epoch.HasEnded) return;
             _ = _ended.SignalAsync();
             _ended = new();
-            _firstSeenAt.Clear();
-            Adopt(next, chosen: null);
-            OnQuorumResponse();
+            Adopt(next, other: null);
+            IsUnlisted = false;
             _epoch = new(Task.Delay(s_switchGracePeriod, Scheduler.Time), _ended.Token);
         }
     }
@@ -213,16 +164,14 @@ internal sealed class HomeCluster
         }
     }
 
-    private static TimeSpan GetElapsed(long since) => since == 0 ? TimeSpan.Zero : Scheduler.Time.GetElapsedTime(since);
-
     /// <summary>
-    /// Makes <paramref name="cluster"/> the home cluster. <paramref name="chosen"/> is the different cluster that a new client would
+    /// Makes <paramref name="cluster"/> the home cluster. <paramref name="other"/> is the different cluster that a new client would
     /// choose, if any, and causes a warning.
     /// </summary>
-    private void Adopt(SeenCluster cluster, SeenCluster? chosen)
+    private void Adopt(SeenCluster cluster, SeenCluster? other)
     {
         _header = cluster.Fingerprint.ToString();
         _current = cluster;
-        Mismatch.Update(cluster, chosen);
+        Mismatch.Update(cluster, other);
     }
 }

@@ -177,7 +177,6 @@ internal sealed class CallRunner(Session session)
                         break;
                     case FailoverStep.Pause(var time):
                         session.Outage = failover.Outage ?? session.Outage;
-                        session.Home.OnOutage();
                         await Task.Delay(time, Scheduler.Time, cancellationToken).AnyContext();
                         break;
                     case FailoverStep.Renumber:

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using Grpc.Core;
@@ -16,14 +17,17 @@ namespace ActorQuorum.Client.Sessions;
 /// <remarks>
 /// <list type="number">
 /// <item>Request the member list from every endpoint, and group the responses by cluster.</item>
-/// <item>Check whether each cluster that may have been replaced still has a quorum.</item>
-/// <item>Pass the results to <see cref="HomeCluster"/>, and repeat quickly while it has a successor on trial.</item>
+/// <item>If the client may choose anew, check whether its cluster still has a quorum.</item>
+/// <item>Pass the results to <see cref="HomeCluster"/>, and repeat quickly during its trial period.</item>
 /// <item>Switch to the successor, unless the client would lose its login there.</item>
 /// </list>
 /// </remarks>
 internal sealed class ClusterProbe(Session session, HomeCluster home)
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long a new client waits for its other addresses, which may lead to a replacement, once most have one cluster.</summary>
+    private static readonly TimeSpan s_timeoutAfterMajority = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_timeoutForStreams = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan s_loginTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_trialPause = TimeSpan.FromMilliseconds(100);
@@ -36,6 +40,7 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     private long _endedAt = Scheduler.Time.GetTimestamp();
     private long _rejectedAt;
     private volatile string _seenClustersText = "";
+    private volatile bool _isHomeEverywhere;
 
     /// <summary>Why the client could not switch to the successor, as a clause for an error message. Otherwise null.</summary>
     private volatile string? _loginProblem;
@@ -71,10 +76,8 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
         if (await TryIdentifyClusterAsync(endpoint, rules, cancellationToken).AnyContext() is not { } identified) return;
         if (home.Current is null)
         {
-            // Survey the other endpoints before choosing. Wait longer for them if this cluster has at most half as many members as there
-            // are addresses, because a different cluster may then be behind most of them.
-            var maxWait = 2 * identified.Members.Length > session.Endpoints.Count ? s_timeout / 2 : s_timeout;
-            var timeout = TimeSpan.FromTicks(Math.Min(maxWait.Ticks, rules.Deadline.Remaining.Ticks / 3));
+            // Survey the other endpoints before choosing.
+            var timeout = TimeSpan.FromTicks(Math.Min(s_timeout.Ticks, rules.Deadline.Remaining.Ticks / 3));
             await Start(identified, timeout).WaitAsync(cancellationToken).AnyContext();
         }
 
@@ -86,12 +89,10 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     {
         if (home.Current is not { } cluster) return;
 
-        // Survey more often if the cluster is new (it has no data yet, or has yet to raise its feature level after the first election), if
-        // it is missing from the configured addresses, if those lead to another cluster, or if it has responded at no more than half of the
-        // endpoints.
-        var isNew = cluster.IsBlank || (cluster.Fingerprint.BootstrapId != 0 && !cluster.ReportsProgress);
-        var isInDoubt = isNew || home.IsUnlisted || home.Mismatch.Warning is not null
-            || !cluster.RespondsAtMajorityOf(session.Endpoints.Count);
+        // Survey more often if the cluster is new (it has no data yet, or has yet to raise its feature level after the first election), or
+        // if it has not responded at every endpoint, because the others may lead to its replacement.
+        var isNew = cluster.FeatureLevel > 0 && (cluster.IsBlank || !cluster.ReportsProgress);
+        var isInDoubt = isNew || !_isHomeEverywhere;
         StartIfDue(isInDoubt ? s_periodInDoubt : s_period);
     }
 
@@ -100,11 +101,12 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     /// </summary>
     public string OnForeignNode()
     {
-        if (home.Current is not { } cluster)
-            return $"the endpoints belong to different clusters ({_seenClustersText}). Remove the wrong ones, or stop their nodes";
-        StartIfDue(cluster.Fingerprint.BootstrapId == 0 ? s_trialPause : s_periodWithForeignCluster);
-        return $"this node belongs to another cluster{_loginProblem}, and the client stays with cluster {cluster.Fingerprint}. "
-            + "If that cluster is permanently gone, restart the client";
+        if (home.Current is { } current) StartIfDue(current.Fingerprint.BootstrapId == 0 ? s_trialPause : s_periodWithForeignCluster);
+        return home.Current is { IsBlank: false } cluster
+            ? $"this node belongs to another cluster{_loginProblem}, and the client stays with cluster {cluster.Fingerprint}. "
+                + "If that cluster is permanently gone, restart the client"
+            : $"the endpoints do not lead to one cluster, but to {_seenClustersText}. "
+                + "A fork counts only at more than half of the endpoints. List only the endpoints of the cluster that you mean";
     }
 
     public void OnEndpointsChanged()
@@ -125,9 +127,10 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
         }
     }
 
-    private async Task<bool> IsServingAsync(SeenCluster cluster, TimeSpan timeout)
+    private async Task<bool> IsHomeServingAsync(List<SeenCluster> seen, TimeSpan timeout)
     {
-        var checks = session.Endpoints.Where(endpoint => cluster.Addresses.Contains(endpoint.Address))
+        var addresses = seen.Find(cluster => home.Current!.Fingerprint.Matches(cluster.Fingerprint))?.Addresses ?? [];
+        var checks = session.Endpoints.Where(endpoint => addresses.Contains(endpoint.Address))
             .Select(endpoint => ProbeAsync(endpoint, Endpoint.StartQuorumProbe, timeout));
         return (await Task.WhenAll(checks).AnyContext()).Any(response => response is not null);
     }
@@ -175,7 +178,7 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     {
         Activity.Current = null;
         await SurveyAsync(first, timeout).AnyContext();
-        while (home.IsTryingSuccessor)
+        while (home.IsInTrialPeriod)
         {
             await Task.Delay(s_trialPause, Scheduler.Time).AnyContext();
 
@@ -194,9 +197,12 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
         var epoch = home.Epoch;
         var endpoints = session.Endpoints;
         var seen = await FindClustersAsync(endpoints, first, timeout).AnyContext();
+        var isHomeServing = !home.MayChooseAnew || seen.TrueForAll(cluster => cluster.Fingerprint == home.Current!.Fingerprint)
+            || await IsHomeServingAsync(seen, timeout).AnyContext();
         if (epoch.HasEnded) return;
         _seenClustersText = string.Join(" and ", seen);
-        if (home.OnProbed(seen, [.. endpoints.Select(endpoint => endpoint.Address)]) is not { } successor) return;
+        _isHomeEverywhere = seen is [var only] && only.Addresses.Length == endpoints.Count;
+        if (home.OnProbed(seen, [.. endpoints.Select(endpoint => endpoint.Address)], isHomeServing) is not { } successor) return;
         _loginProblem = home.HasLogin
             ? await TryLogInAsync(endpoints.First(endpoint => endpoint.Address == successor.Addresses[0]), successor.Fingerprint)
                 .AnyContext()
@@ -209,46 +215,25 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
         List<SeenCluster> responses = first is null ? [] : [first];
         var pending = endpoints.Where(next => next.Address != first?.Addresses[0])
             .Select(next => ProbeAsync(next, Endpoint.StartClusterProbe, timeout)).ToList();
-        while (pending.Count > 0 && !IsChoiceClear(responses, endpoints.Count))
+        Task<SeenCluster?>? timeIsUp = null;
+        while (pending.Count > 0)
         {
-            var completed = await Task.WhenAny(pending).AnyContext();
-            pending.Remove(completed);
+            // A hung node must not delay the calls that wait for the choice of a cluster.
+            var hasMajority = SeenCluster.Group(responses).Exists(cluster => 2 * cluster.Addresses.Length > endpoints.Count);
+            if (hasMajority && home.Current is not { IsBlank: false }) timeIsUp ??= WaitAfterMajorityAsync();
+            var completed = await Task.WhenAny(timeIsUp is null ? pending : [.. pending, timeIsUp]).AnyContext();
+            if (!pending.Remove(completed)) break;
             if (await completed.AnyContext() is { } identified) responses.Add(identified);
         }
 
-        // The loop may have ended early with a cluster of which only a minority has responded. That cluster may have lost its quorum and
-        // been recovered at one of the remaining addresses, so wait for those too, unless it proves to have a quorum.
-        var seen = SeenCluster.Group(responses);
-        if (pending.Count > 0 && !seen[0].RespondsAtMajorityOf(seen[0].Members.Length))
+        return SeenCluster.Group(responses);
+
+        static async Task<SeenCluster?> WaitAfterMajorityAsync()
         {
-            var remaining = Task.WhenAll(pending);
-            var isServing = IsServingAsync(seen[0], timeout);
-            if (await Task.WhenAny(isServing, remaining).AnyContext() == remaining || !await isServing.AnyContext())
-                seen = SeenCluster.Group([.. responses, .. (await remaining.AnyContext()).OfType<SeenCluster>()]);
-        }
-
-        return [.. await Task.WhenAll(seen.Select(CheckQuorumAsync)).AnyContext()];
-
-        async Task<SeenCluster> CheckQuorumAsync(SeenCluster cluster)
-        {
-            var isHome = home.Current?.Fingerprint.Matches(cluster.Fingerprint) == true;
-
-            // Check the quorum of the home cluster if any other cluster has responded, and that of another cluster if a later restore has
-            // responded.
-            var mayBeReplaced = isHome ? seen.Count > 1 : cluster.FindRecovery(seen) is not null;
-            return mayBeReplaced ? cluster with { IsServing = await IsServingAsync(cluster, timeout).AnyContext() } : cluster;
+            await Task.Delay(s_timeoutAfterMajority, Scheduler.Time).AnyContext();
+            return null;
         }
     }
-
-    /// <summary>
-    /// Whether the survey can end early, so that a hung node does not delay the waiting calls. One cluster must have responded at most of
-    /// the addresses. In addition, either no home cluster is chosen yet, or the responses supply the home cluster's bootstrap ID (the part
-    /// of its fingerprint that was still unknown).
-    /// </summary>
-    private bool IsChoiceClear(List<SeenCluster> responses, int addresses) =>
-        SeenCluster.Group(responses) is [var largest, ..] && largest.RespondsAtMajorityOf(addresses)
-        && (home.Current is not { Fingerprint: var mark }
-            || (mark.BootstrapId == 0 && mark != largest.Fingerprint && mark.Matches(largest.Fingerprint)));
 
     /// <summary>
     /// Logs in to the successor. Returns null on success, and otherwise the reason as a clause for an error message. A cluster without

@@ -102,10 +102,9 @@ internal sealed class Session : IEndpointOrder, IDisposable
     }
 
     /// <summary>Records a response from the client's cluster, to a call or on a stream.</summary>
-    public void OnClusterResponse(Endpoint endpoint, bool hasQuorum)
+    public void OnClusterResponse(Endpoint endpoint)
     {
         Home.HasLogin = endpoint.Login is { IsInUse: true };
-        if (hasQuorum) Home.OnQuorumResponse();
         _survey.OnResponse();
         _endpoints.Refresh();
     }
@@ -138,7 +137,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
         _lastUsed = endpoint;
         _preferred = Leader ?? endpoint;
         if (needsLeader && Endpoints.Count > 1) _leaderSearch?.OnResponse(endpoint);
-        OnClusterResponse(endpoint, needsLeader);
+        OnClusterResponse(endpoint);
     }
 
     public void RefreshEndpoints() => _endpoints.Refresh();

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
-using ActorQuorum.Etcd;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Transport;

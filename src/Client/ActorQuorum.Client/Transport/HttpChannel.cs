@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using ActorQuorum.Etcd;
+using ActorQuorum.Core.Clusters;
 using Grpc.Core;
 using Grpc.Net.Client;
 

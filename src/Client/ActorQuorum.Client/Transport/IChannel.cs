@@ -1,4 +1,4 @@
-using ActorQuorum.Etcd;
+using ActorQuorum.Core.Clusters;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Transport;

@@ -34,7 +34,9 @@ internal sealed record AuditEvent(string Action, string Subject)
         MemberPromoteRequest promote => new("member-promote", Members(promote.Others.Prepend(promote.ID))),
         MemberUpdateRequest update => new("member-update", $"{Members([update.ID])}, {List(update.PeerURLs)}"),
         MoveLeaderRequest move => new("move-leader", Members([move.TargetID])),
-        SoloRequest solo => new(method.EndsWith("/Reset", StringComparison.Ordinal) ? "reset" : "solo", Members([solo.MemberId])),
+        SoloRequest solo => new(
+            method[(method.LastIndexOf('/') + 1)..] switch { "Reset" => "reset", "Recover" => "recover", _ => "solo" },
+            Members([solo.MemberId])),
         AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Activate } alarm => new("alarm-raise", Describe(alarm)),
         AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Deactivate } alarm => new("alarm-disarm", Describe(alarm)),
         GiveUpRequest { All: true } => new("give-up", "all lost keys"),

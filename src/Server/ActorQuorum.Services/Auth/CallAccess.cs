@@ -30,7 +30,7 @@ internal sealed class CallAccess(
 
     private static readonly Status s_removed = ErrorTable.TryAgain(
         "this node was removed from its cluster, so it cannot verify users. "
-        + "Use another member. To run `aq solo` or `aq reset`, stop this node first");
+        + "Use another member. To run `aq solo`, `aq recover` or `aq reset`, stop this node first");
 
     private static readonly FrozenDictionary<string, Rule>.AlternateLookup<ReadOnlySpan<char>> s_services = new Dictionary<string, Rule>
     {

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Server.Errors;

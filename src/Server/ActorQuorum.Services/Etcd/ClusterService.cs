@@ -6,6 +6,7 @@ using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire;
 using ActorQuorum.Stores;
+using Google.Protobuf;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
@@ -37,15 +38,18 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
         // The cluster-wide version that determines which commands may be used, like etcd's cluster version.
         response.FeatureLevel = (uint)status.FeatureLevel;
+        if (IServedNode.Of(node)?.View is not { } view) return response;
 
-        // The bootstrap ID, which tells apart clusters that were started from the same configuration.
-        response.Founding = IServedNode.Of(node)?.View?.Core.BootstrapId ?? 0;
-        response.LastLogTerm = IServedNode.Of(node)?.View?.Core.LastTerm ?? 0;
-        response.LastLogIndex = status.LastIndex;
+        // The bootstrap ID tells apart clusters that were started from the same configuration.
+        var lineage = view.Lineage;
+        response.Founding = lineage.Cluster.BootstrapId;
+        response.Lineage = ByteString.CopyFrom(lineage.Encode());
+        response.IsInMemory = view.IsInMemory;
 
         // The client reports the latest revision that it has seen. Tell it if a restore from a backup has lost that revision, which is so
         // if the store has not reached it, or if it lies in a gap (a range of revisions that the restore skipped).
-        response.IsRevisionLost = request.Linearizable && IServedNode.Of(node)?.View?.State.View is { } store
+        var store = view.State.View;
+        response.IsRevisionLost = request.Linearizable
             && (request.SeenRevision > store.Revision || store.Gaps.Contains(request.SeenRevision));
         return response;
     }

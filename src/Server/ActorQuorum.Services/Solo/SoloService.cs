@@ -1,3 +1,5 @@
+using ActorQuorum.Core.Clusters;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Solo.Wire;
 using Grpc.Core;
@@ -5,14 +7,21 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Solo;
 
 /// <summary>
-/// The administrative gRPC service behind <c>aq solo</c> and <c>aq reset</c>, which make a running node leave its cluster and continue
-/// alone, or delete its data. A request must name the node's cluster and member IDs, so that it cannot hit the wrong node. It is not part
-/// of etcd's API.
+/// The administrative gRPC service behind <c>aq solo</c>, <c>aq recover</c> and <c>aq reset</c>, which make a running node leave its
+/// cluster and continue alone, or delete its data. A request must name the node's cluster and member IDs, so that it cannot hit the wrong
+/// node. It is not part of etcd's API.
 /// </summary>
 internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
 {
     public override Task<SoloResponse> MakeSolo(SoloRequest request, ServerCallContext context) =>
         RestartAsync(request, static (soloNode, token) => soloNode.SoloAsync(token), context.CancellationToken);
+
+    public override Task<SoloResponse> Recover(SoloRequest request, ServerCallContext context) => RestartAsync(
+        request,
+        (soloNode, token) => soloNode is QuorumNode quorumNode
+            ? quorumNode.RecoverAsync(request.Replace ? ClusterIntent.Replace : ClusterIntent.Recover, token)
+            : throw Failure(StatusCode.Unimplemented, "this kind of node cannot recover its cluster while it runs"),
+        context.CancellationToken);
 
     public override Task<SoloResponse> Reset(SoloRequest request, ServerCallContext context) =>
         RestartAsync(request, static (soloNode, token) => soloNode.ResetAsync(token), context.CancellationToken);
@@ -60,6 +69,7 @@ internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
             {
                 ClusterId = status.ClusterId, MemberId = status.Self.Id.Value, Revision = status.Revision, RaftTerm = (ulong)status.Term,
             },
+            IsFork = IServedNode.Of(node)?.View?.Lineage.IsFork == true,
         };
     }
 }

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.TestKit.Cluster.Invariants.Members;
@@ -37,11 +38,11 @@ public sealed partial class SimulatedCluster
     }
 
     /// <summary>Like <see cref="MakeSolo"/>, but the new cluster starts from a backup, as with <c>snapshot restore</c>.</summary>
-    internal SimulatedNode RestoreBackup(SimulatedNode node, byte[] backup)
+    internal SimulatedNode RestoreBackup(SimulatedNode node, byte[] backup, ClusterIntent intent = ClusterIntent.Recover)
     {
         RequireStopped(node);
         TraceFault($"restore a backup on {node.Name}");
-        var soloNode = node.RestoreBackup(backup, _invariants.Committed.Entries);
+        var soloNode = node.RestoreBackup(backup, _invariants.Committed.Entries, intent);
         _invariants.Recorder?.DiskChanged("solo", node);
         Coverage.Solos++;
         Coverage.Restores++;

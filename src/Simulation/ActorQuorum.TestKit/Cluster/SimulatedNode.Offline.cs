@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
@@ -77,11 +78,12 @@ public sealed partial class SimulatedNode
     /// <summary>Restores a backup on a new disk, and returns the node of the new cluster. This node is left with an empty disk.</summary>
     /// <param name="backup">The bytes of the backup.</param>
     /// <param name="committed">All entries that the old cluster has committed.</param>
-    internal SimulatedNode RestoreBackup(byte[] backup, IReadOnlyList<(Entry Entry, long InTerm)> committed)
+    /// <param name="intent">Whether the new cluster is a replacement or a fork.</param>
+    internal SimulatedNode RestoreBackup(byte[] backup, IReadOnlyList<(Entry Entry, long InTerm)> committed, ClusterIntent intent)
     {
         const string path = "backups/cluster.snap";
         var disk = SimulatedDisk.Restore(_simulation.Random.Next(), new Dictionary<string, byte[]> { [path] = backup });
-        var (head, _) = new SnapshotRestore(disk, _options, Machine.NewIncarnation).RestoreAlone(
+        var (head, _) = new SnapshotRestore(disk, _options, Machine.NewIncarnation) { Intent = intent }.RestoreAlone(
             disk.OpenRead(path), path, _simulation.Random.Next, Machine.Clock.GetUtcNow());
         return MoveToSoloCluster(disk, era: 1, [.. committed.Take((int)head.Index)], isRestored: true);
     }

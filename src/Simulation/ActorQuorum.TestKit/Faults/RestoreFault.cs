@@ -1,4 +1,5 @@
 using ActorQuorum.Core;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Requests;
 using ActorQuorum.TestKit.Cluster;
 
@@ -6,7 +7,7 @@ namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
 /// The simulator's <see cref="FaultKind.Restore"/> fault: reads several backups concurrently from a running node, and restores one of them
-/// on a random node after the cluster has made further progress. That node runs as a separate single-node cluster for a while, and then
+/// on a random node after the cluster has made further progress. That node runs as a fork (a restore drill) for a while, and then
 /// rejoins.
 /// </summary>
 internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions)
@@ -57,6 +58,6 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
         // be an initial member.
         if (!actions.CanSurviveDiskLoss(node) || !node.IsDurable || node.Identity.IsJoining) return;
         actions.StopForMaintenance(node);
-        actions.RunSolo(cluster.RestoreBackup(node, backup), duration);
+        actions.RunSolo(cluster.RestoreBackup(node, backup, ClusterIntent.Fork), duration);
     }
 }

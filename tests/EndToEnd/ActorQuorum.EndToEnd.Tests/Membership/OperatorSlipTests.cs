@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Etcd;
 
 namespace ActorQuorum.EndToEnd.Tests.Membership;
 
@@ -78,185 +77,142 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         }
     }
 
-    [Fact]
-    public async Task A_second_recovery_is_refused_or_reported()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_recovery_is_rejected_while_the_cluster_has_a_quorum(bool isRunning)
     {
-        await N1.KillAsync();
+        var node = await Cluster.LeaderAsync();
+        if (!isRunning) await node.KillAsync();
+
+        var recovery = await RecoverAsync(node);
+
+        (recovery.ExitCode, recovery.Errors.Contains("still has a quorum")).ShouldBe((1, true), recovery.ToString());
+    }
+
+    [Fact]
+    public async Task Of_two_recoveries_only_the_later_one_keeps_running()
+    {
+        foreach (var node in Cluster.Nodes) await node.KillAsync();
+        foreach (var node in new[] { N1, N2 }) (await RecoverAsync(node)).Output.ShouldContain("is a replacement");
+        N2.Start();
+        await N2.WriteAsync("key", "new");
+
+        await ShouldStopAsync(N1.Start());
+
+        (await RecoverAsync(N3)).Errors.ShouldContain("still has a quorum");
+        (await N2.ReadAsync("key")).ShouldBe("new");
+    }
+
+    [Fact]
+    public async Task Old_members_stop_when_the_recovered_node_appears_and_stay_stopped_until_the_operator_decides()
+    {
+        foreach (var node in Cluster.Nodes) await node.KillAsync();
+        (await RecoverAsync(N1)).ExitCode.ShouldBe(0);
+        RealNode[] old = [N2, N3];
+        foreach (var node in old) node.Start();
         await N2.ReadAsync("key");
-        (await RecoverAsync(N1)).Errors.ShouldContain("still has a quorum");
+
+        N1.Start();
+
+        foreach (var node in old) await ShouldStopAsync(node.Process!);
+        await N1.KillAsync();
+        await ShouldStopAsync(N2.Start());
+        foreach (var node in old) File.Delete(Directory.GetFiles(node.DataDirectory, "stopped-*").ShouldHaveSingleItem());
+        foreach (var node in old) node.Start();
+        (await N2.ReadAsync("key")).ShouldBe("old");
+    }
+
+    [Fact]
+    public async Task A_running_node_is_recovered_and_a_stopped_old_member_joins_it_after_a_reset()
+    {
         await N2.KillAsync();
         await N3.KillAsync();
-        foreach (var node in new[] { N1, N2 }) (await RecoverAsync(node)).ExitCode.ShouldBe(0);
 
-        foreach (var process in new[] { N1.Start(), N2.Start() }) await process.WaitForOutputAsync("were both restored or recovered");
-
-        (await RecoverAsync(N3)).Errors.ShouldContain("was already restored or recovered");
-    }
-
-    [Fact]
-    public async Task A_recovered_node_starts_beside_old_members_but_they_stay_stopped_beside_it()
-    {
-        foreach (var node in Cluster.Nodes) await node.KillAsync();
-        (await RecoverAsync(N1)).ExitCode.ShouldBe(0);
-        N2.Start();
-        N3.Start();
-        await N2.ReadAsync("key");
-
-        await StartWithJoin(N1, N2).WaitForOutputAsync("counts n1 as a member");
-        await N1.WriteAsync("key", "new");
-
-        await N2.KillAsync();
-        (await CliProcess.RunAsync(StartWithJoin(N2, N1))).Errors.ShouldContain("n2 cannot join: its data directory");
-        await N1.KillAsync();
-        (await CliProcess.RunAsync(StartWithJoin(N2, N1))).Errors.ShouldContain("both clusters could accept writes");
-
-        File.Delete(Directory.GetFiles(N2.DataDirectory, "stopped-*").ShouldHaveSingleItem());
+        (await RecoverAsync(N1)).Output.ShouldContain("is a replacement");
+        await CliProcess.SucceedAsync("put", "key", "new", "--endpoints", Cluster.Endpoints, "--timeout", "60s");
+        await ShouldStopAsync(N2.Start());
+        await CliProcess.SucceedAsync("reset", "-c", N2.ConfigFile, "--yes");
+        await N1.ChangeMembersAsync("add", N2.MemberArgument);
         StartWithJoin(N2, N1);
-        (await N2.ReadAsync("key")).ShouldBe("old");
-    }
 
-    [Fact]
-    public async Task A_recovered_peer_at_a_mere_join_address_stops_old_members_only_while_it_runs()
-    {
-        foreach (var node in Cluster.Nodes) await node.KillAsync();
-        (await RecoverAsync(N1)).ExitCode.ShouldBe(0);
-        var address = FreePorts.Client(FreePorts.BasePort(), 1);
-        await N1.Start("--set", $"cluster.members.n1.client={address}").WaitForOutputAsync("serving clients");
-        await CliProcess.SucceedAsync("put", "key", "new", "--endpoints", address, "--timeout", "60s");
-
-        var start = await CliProcess.RunAsync(N2.Start("--set", $"cluster.join={address}"));
-
-        start.Errors.ShouldContain("n2 cannot join: its data directory");
-        Directory.GetFiles(N2.DataDirectory, "stopped-*").ShouldBeEmpty();
-        start.Errors.ShouldNotContain("move the data directory");
-        await N1.KillAsync();
-        foreach (var node in new[] { N2, N3 }) node.Start("--set", $"cluster.join={address}");
-        (await N2.ReadAsync("key")).ShouldBe("old");
+        (await N2.ReadAsync("key")).ShouldBe("new");
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_restore_under_a_new_name_at_an_address_of_a_peer_stops_old_members_while_it_runs(bool keepsClientAddress)
-    {
-        var folder = Path.GetDirectoryName(N1.ConfigFile)!;
-        var (backup, config) = (Path.Combine(folder, "backup.snap"), Path.Combine(folder, "renamed.conf"));
-        await CliProcess.SucceedAsync("snapshot", "save", backup, "--endpoints", N1.ClientAddress);
-        foreach (var node in Cluster.Nodes) await node.KillAsync();
-        var free = FreePorts.Client(FreePorts.BasePort(), 1);
-        var (peer, client) = keepsClientAddress ? (free, N1.ClientAddress) : (N1.PeerAddress, free);
-        var data = Path.Combine(folder, "renamed");
-        await File.WriteAllTextAsync(config, $$"""
-            actorquorum {
-              node { name = renamed, data-dir = {{JsonValue.Create(data).ToJsonString()}} }
-              cluster.id = renamed
-              cluster.members.renamed { peer = "{{peer}}", client = "{{client}}" }
-            }
-            """);
-        await CliProcess.SucceedAsync("snapshot", "restore", backup, "-c", config);
-        await using var renamed = new RealNode
-        {
-            Name = "renamed", ClientAddress = client, PeerAddress = peer, ConfigFile = config, DataDirectory = data,
-        };
-        renamed.Start();
-        await renamed.WriteAsync("key", "new");
-
-        var start = await CliProcess.RunAsync(StartWithJoin(N2, renamed));
-
-        start.Errors.ShouldContain("n2 cannot join: its data directory");
-        Directory.GetFiles(N2.DataDirectory, "stopped-*").ShouldBeEmpty();
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_solo_without_a_quorum_is_a_recovery(bool isRunning)
+    public async Task A_solo_without_a_quorum_is_a_fork_until_it_is_made_a_replacement(bool isRunning)
     {
         await N2.KillAsync();
         await N3.KillAsync();
         if (!isRunning) await N1.KillAsync();
-        await CliProcess.SucceedAsync("solo", "-c", N1.ConfigFile, "--yes");
+        (await CliProcess.SucceedAsync("solo", "-c", N1.ConfigFile, "--yes")).Output.ShouldContain("is a fork");
         if (!isRunning) N1.Start();
-        await N1.WriteAsync("key", "new");
+        await N1.WriteAsync("key", "fork");
+        (await CliProcess.RunAsync("put", "key", "lost", "--endpoints", Cluster.Endpoints, "--timeout", "5s")).ExitCode.ShouldNotBe(0);
+        (await RecoverAsync(N1)).Output.ShouldContain("is a fork");
+        N2.Start();
+        N3.Start();
+        (await N2.ReadAsync("key")).ShouldBe("old");
+        (await RecoverAsync(N1, "--replace")).Errors.ShouldContain("still has a quorum");
+        await N3.KillAsync();
+        await N2.Process!.WaitForOutputAsync("has had no leader");
 
-        await N2.Start().WaitForOutputAsync("serving clients");
-        var endpoints = $"{N2.ClientAddress},{N1.ClientAddress}";
-        await CliProcess.SucceedAsync("put", "key", "newest", "--endpoints", endpoints, "--timeout", "20s");
+        (await RecoverAsync(N1, "--replace")).Output.ShouldContain("is a replacement");
 
-        (await N1.ReadAsync("key")).ShouldBe("newest");
-        (await CliProcess.RunAsync(StartWithJoin(N3, N1))).Errors.ShouldContain("n3 cannot join: its data directory");
+        await ShouldStopAsync(N2.Process);
+        (await CliProcess.SucceedAsync("get", "key", "--endpoints", Cluster.Endpoints, "--timeout", "60s")).Output.ShouldContain("fork");
+    }
+
+    [Fact]
+    public async Task A_restore_beside_a_quorum_needs_the_drill_option_and_then_stops_nobody()
+    {
+        var backup = Path.Combine(Cluster.Folder, "backup.snap");
+        await CliProcess.SucceedAsync("snapshot", "save", backup, "--endpoints", N1.ClientAddress);
+        await N3.KillAsync();
+        Directory.Delete(N3.DataDirectory, recursive: true);
+
+        (await CliProcess.RunAsync("snapshot", "restore", backup, "-c", N3.ConfigFile)).Errors.ShouldContain("add --drill");
+        Directory.Exists(N3.DataDirectory).ShouldBeFalse();
+        (await CliProcess.SucceedAsync("snapshot", "restore", backup, "-c", N3.ConfigFile, "--drill")).Output.ShouldContain("is a fork");
+        N3.Start();
+        await N3.WriteAsync("key", "drill");
+        foreach (var node in new[] { N1, N2 }) await node.KillAsync();
+        foreach (var node in new[] { N1, N2 }) StartWithJoin(node, N3);
+
+        (await N1.ReadAsync("key")).ShouldBe("old");
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_node_that_was_split_off_does_not_keep_the_others_from_starting(bool isRunning)
+    public async Task A_restore_under_another_name_replaces_the_cluster_only_with_the_replace_option(bool replaces)
     {
-        if (!isRunning) await N3.KillAsync();
-        await N1.ReadAsync("key");
-        await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
-        if (!isRunning) N3.Start();
-        await N3.WriteAsync("key", "split");
-        await N1.KillAsync();
-        await N2.KillAsync();
-
-        foreach (var node in new[] { N1, N2 }) await StartWithJoin(node, N3).WaitForOutputAsync("ignores cluster.join");
-
-        (await N1.ReadAsync("key")).ShouldBe("old");
-    }
-
-    [Fact]
-    public async Task A_solo_of_a_stopped_removed_member_is_no_recovery_although_its_cluster_is_down()
-    {
-        await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
-        await N3.Process!.WaitForOutputAsync("was removed from the cluster.");
+        var (backup, config) = (Path.Combine(Cluster.Folder, "backup.snap"), Path.Combine(Cluster.Folder, "renamed.conf"));
+        await CliProcess.SucceedAsync("snapshot", "save", backup, "--endpoints", N1.ClientAddress);
         foreach (var node in Cluster.Nodes) await node.KillAsync();
+        var data = Path.Combine(Cluster.Folder, "renamed");
+        await File.WriteAllTextAsync(config, $$"""
+            actorquorum {
+              node { name = renamed, data-dir = {{JsonValue.Create(data).ToJsonString()}} }
+              cluster.id = renamed
+              cluster.members.renamed { peer = "{{N1.PeerAddress}}", client = "{{N1.ClientAddress}}" }
+            }
+            """);
+        await CliProcess.SucceedAsync(["snapshot", "restore", backup, "-c", config, .. replaces ? ["--replace"] : (string[])[]]);
+        await using var renamed = new RealNode
+        {
+            Name = "renamed", ClientAddress = N1.ClientAddress, PeerAddress = N1.PeerAddress, ConfigFile = config, DataDirectory = data,
+        };
+        renamed.Start();
+        await renamed.WriteAsync("key", "new");
 
-        var solo = await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
+        N2.Start();
+        N3.Start();
 
-        IsSplitOff(solo).ShouldBeTrue();
-    }
-
-    [Theory]
-    [InlineData("removed", false)]
-    [InlineData("removed", true)]
-    [InlineData("replaced", false)]
-    [InlineData("kept", false)]
-    [InlineData("kept", true)]
-    public async Task A_solo_asks_a_member_without_a_quorum_whether_it_was_removed_while_stopped(string fate, bool isRunning)
-    {
-        await N3.KillAsync();
-        await N1.ReadAsync("key");
-        if (fate != "kept") await N1.ChangeMembersAsync("remove", "n3");
-        if (fate == "replaced") await N1.ChangeMembersAsync("add", $"n3={Cluster.CreateNewcomer().PeerAddress},{N3.ClientAddress}");
-        await N1.WriteAsync("key", "new");
-        await N2.KillAsync();
-        await N1.KillAsync();
-
-        // If it is still a member, a running n3 would form a quorum with n1.
-        if (fate != "kept" || !isRunning) await N1.Start().WaitForOutputAsync("serving clients");
-        if (isRunning) await N3.Start().WaitForOutputAsync("serving clients");
-
-        var solo = await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
-
-        IsSplitOff(solo).ShouldBe(fate != "kept");
-    }
-
-    [Fact]
-    public async Task A_solo_is_a_recovery_beside_a_member_that_has_only_missed_its_addition()
-    {
-        await N3.KillAsync();
-        await N1.ReadAsync("key");
-        var added = Cluster.CreateNewcomer();
-        await N1.ChangeMembersAsync("add", added.MemberArgument);
-        StartWithJoin(added, N1);
-        await added.WaitForVotersAsync(4);
-        foreach (var node in new[] { N1, N2, added }) await node.KillAsync();
-        await N3.Start().WaitForOutputAsync("serving clients");
-
-        var solo = await CliProcess.SucceedAsync("solo", "-c", added.ConfigFile, "--yes");
-
-        IsSplitOff(solo).ShouldBeFalse();
+        if (replaces) await ShouldStopAsync(N2.Process!);
+        else (await N2.ReadAsync("key")).ShouldBe("old");
     }
 
     [Fact]
@@ -265,21 +221,23 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         await N3.KillAsync();
         await N1.ReadAsync("key");
         await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
+        await N1.WaitForVotersAsync(2);
         await N1.KillAsync();
         await N2.KillAsync();
         (await RecoverAsync(N3)).ExitCode.ShouldBe(0);
         N3.Start();
-        await N3.WriteAsync("key", "drill");
+        await N3.WriteAsync("key", "stray");
 
-        foreach (var node in new[] { N1, N2 }) await StartWithJoin(node, N3).WaitForOutputAsync("ignores cluster.join");
+        foreach (var node in new[] { N1, N2 }) StartWithJoin(node, N3);
 
         (await N1.ReadAsync("key")).ShouldBe("old");
     }
 
-    private static bool IsSplitOff(CliProcess solo) => SoloClusterId.Matches(
-        ulong.Parse(solo.Output.Split("now forms cluster ")[1][..16], NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+    private static async Task ShouldStopAsync(CliProcess node) =>
+        (await CliProcess.RunAsync(node)).Errors.ShouldContain("has replaced its cluster");
 
     private static CliProcess StartWithJoin(RealNode node, RealNode target) => node.Start("--set", $"cluster.join={target.ClientAddress}");
 
-    private static Task<CliProcess> RecoverAsync(RealNode node) => CliProcess.RunAsync("recover", "-c", node.ConfigFile, "--yes");
+    private static Task<CliProcess> RecoverAsync(RealNode node, params string[] options) =>
+        CliProcess.RunAsync(["recover", "-c", node.ConfigFile, "--yes", .. options]);
 }

@@ -1,8 +1,11 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Tests.Clients;
 using ActorQuorum.Tests.Models;
+using Google.Protobuf;
 using Grpc.Core;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
@@ -22,12 +25,11 @@ internal sealed class ClusterAffinity(Random random)
             var test = new ClusterAffinity(program.Random);
             await program.Random.Pick<Func<Task>>(
                 test.ChooseAsync, test.ChooseAsync, test.ReplaceAsync, test.ReplaceDuringWriteAsync, test.ShareBalancerAsync,
-                test.RefuseListAsync, test.ChangeSettingsAsync, test.UpgradeAsync, test.LearnAddressesAsync)();
-            if (round % 3 == 0) await RecoveryScenarios.RunAsync(program.Random, seed);
+                test.RefuseListAsync, test.ChangeSettingsAsync, test.UpgradeAsync, test.LearnAddressesAsync, test.NameOtherClusterAsync)();
         }
     });
 
-    /// <summary>Both clusters run the same release.</summary>
+    /// <summary>Both clusters are etcd, or neither is.</summary>
     private SessionFixture CreateClient(int addresses)
     {
         var client = new SessionFixture(random, addresses);
@@ -35,7 +37,7 @@ internal sealed class ClusterAffinity(Random random)
         return client;
     }
 
-    /// <summary>The cluster with most of the addresses wins, without a wait for the rest. After a tie, neither gets a request.</summary>
+    /// <summary>The cluster at most addresses wins, after a short wait for the rest. After a tie, neither gets a request.</summary>
     private async Task ChooseAsync()
     {
         using var client = CreateClient(random.Pick(2, 3, 5));
@@ -43,24 +45,68 @@ internal sealed class ClusterAffinity(Random random)
         if (client.Nodes.Length == 5) client.Nodes[random.Next(2, 5)].Condition = NodeCondition.Hung;
         var end = await client.CallAsync(SessionFixture.CreateRules(_kind, seconds: 1));
         if (client.Nodes.Length == 2) end.RequireFailure(CallFailure.NoQuorum, 1.5);
-        else end.RequireSuccess(0.1);
+        else end.RequireSuccess(client.Nodes.Length == 5 ? 0.3 : 0.1);
         Check.Equal(0, _stranger.Effects);
     }
 
-    /// <summary>A replacement gets requests only after its trial, when the stay with the first cluster has ended.</summary>
+    /// <summary>
+    /// Another cluster takes all addresses. The client follows a replacement at once, and any cluster after the trial period if its own was
+    /// in memory. Otherwise it stays.
+    /// </summary>
     private async Task ReplaceAsync()
     {
         using var client = CreateClient(random.Pick(1, 1, 3));
+        client.Cluster.IsInMemory = client.Cluster.Founding != 0 && random.OneIn(2);
         await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         await PassAsync(1.1);
         var stay = client.Session.Home.Epoch;
-        foreach (var node in client.Nodes) node.Cluster = _stranger;
+        var next = random.Pick(_stranger, client.Cluster.Derive(ClusterIntent.Recover, 7), client.Cluster.Derive(ClusterIntent.Fork, 7));
+        var isReplacement = next.Record is { IsFork: false };
+        foreach (var node in client.Nodes) node.Cluster = next;
         var call = client.CallAsync(SessionFixture.CreateRules(_kind));
-        await PassAsync(1.9);
-        Check.Equal((0, false), (_stranger.Effects, stay.HasEnded));
-        (await call).RequireSuccess(3);
-        Check.Equal((1, true), (_stranger.Effects, stay.HasEnded));
-        Assert.InRange(client.Channels.Max(channel => channel.Started), 0, 120);
+        await PassAsync(4.9);
+        Check.Equal((isReplacement ? 1 : 0, isReplacement), (next.Effects, stay.HasEnded));
+        var follows = isReplacement || client.Cluster.IsInMemory;
+        if (follows) (await call).RequireSuccess(isReplacement ? 1 : 6);
+        else Check.That((await call).Error!.Message.Contains("belongs to another cluster", StringComparison.Ordinal));
+        Check.Equal((follows ? 1 : 0, follows), (next.Effects, stay.HasEnded));
+        Assert.InRange(client.Channels.Max(channel => channel.Started), 0, 300);
+    }
+
+    /// <summary>Changed settings that lead to another cluster cause a warning, and apply once the old cluster no longer serves.</summary>
+    private async Task NameOtherClusterAsync()
+    {
+        using var client = CreateClient(3);
+        await client.RequireServiceAsync(_kind, 0.1);
+        var original = client.Settings;
+        client.Routes["other:2379"] = [new(_stranger, 1)];
+        client.Settings = ["other:2379"];
+        await KeepReadingAsync(seconds: 3);
+        Check.That(client.Session.Home.Mismatch.Warning is not null);
+
+        client.SetAll(NodeCondition.Down);
+        await KeepReadingAsync(seconds: 2);
+        client.SetAll(NodeCondition.Healthy);
+        await KeepReadingAsync(seconds: 6);
+        Check.Equal(client.Cluster.Id, client.Session.Home.Current!.Fingerprint.Id);
+
+        var isUndone = random.OneIn(2);
+        if (isUndone) client.Settings = original;
+        else client.SetAll(random.Pick(NodeCondition.Down, NodeCondition.Hung, NodeCondition.Leaderless));
+        await KeepReadingAsync(seconds: 20);
+        var home = client.Session.Home;
+        Check.Equal((isUndone ? client.Cluster.Id : _stranger.Id, null), (home.Current!.Fingerprint.Id, home.Mismatch.Warning));
+
+        async Task KeepReadingAsync(int seconds)
+        {
+            for (var startedAt = Scheduler.Time.GetTimestamp(); Scheduler.Time.GetElapsedTime(startedAt).TotalSeconds < seconds;)
+            {
+                await Task.WhenAny(client.Session.Runner.CallAsync(
+                    (endpoint, options) => SessionFixture.Start(endpoint, options, ByteString.Empty),
+                    SessionFixture.CreateRules(RetryMode.Idempotent, Math.Min(seconds, 5))));
+                await PassAsync(0.5);
+            }
+        }
     }
 
     /// <summary>Neither a retry nor a copy takes a write in doubt to the replacement, at whatever moment the client moves.</summary>
@@ -68,34 +114,36 @@ internal sealed class ClusterAffinity(Random random)
     {
         using var client = CreateClient(random.Pick(1, 1, 3));
         var (hangs, isSlow) = random.Pick((false, false), (true, false), (false, true));
+        var replacement = client.Cluster.Derive(ClusterIntent.Recover, 7);
         client.Cluster.Script = async call =>
         {
             client.Cluster.Apply(call);
-            foreach (var node in client.Nodes) node.Cluster = _stranger;
+            foreach (var node in client.Nodes) node.Cluster = replacement;
             if (isSlow) client.SetAll(NodeCondition.Slow);
             if (hangs) await call.HangAsync();
             throw FakeServer.Reset();
         };
         var end = await client.CallAsync(SessionFixture.CreateRules(RetryMode.Deduplicated));
         end.RequireFailure(CallFailure.ResponseLost, hangs || isSlow ? 10.1 : 4);
-        Check.Equal(0, _stranger.Effects);
+        Check.Equal(0, replacement.Effects);
     }
 
-    /// <summary>The client's cluster still has one of the nodes behind an address, so it is not replaced.</summary>
+    /// <summary>The client's cluster still has one of the nodes behind an address, so it is kept, even in memory.</summary>
     private async Task ShareBalancerAsync()
     {
         using var client = CreateClient(1);
+        client.Cluster.IsInMemory = true;
         await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         await PassAsync(1.1);
         var stay = client.Session.Home.Epoch;
         var route = client.Routes[SessionFixture.GetAddress(0)];
         route.InsertRange(0, Enumerable.Repeat(new FakeServer(_stranger, 1), random.Next(1, 9)));
         await client.CallAsync(SessionFixture.CreateRules(RetryMode.Idempotent, seconds: 0.1));
-        await PassAsync(3);
+        await PassAsync(6);
         Check.Equal((0, false), (_stranger.Effects, stay.HasEnded));
     }
 
-    /// <summary>A client that has found few of its nodes asks again soon. Once it knows most, its calls cause no other requests.</summary>
+    /// <summary>A client that has found few of its nodes asks again soon. Once it knows all, its calls cause no other requests.</summary>
     private async Task LearnAddressesAsync()
     {
         using var client = CreateClient(3);

@@ -1,6 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Transport;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.Server.Tests.Hosting;
@@ -29,7 +30,7 @@ public sealed class ClusterFingerprintTests
         using var endpoint = new Endpoint(served.Address) { Home = new() };
         var own = SeenCluster.From(served.Address, await endpoint.CallAsync(Endpoint.StartClusterProbe, s_timeout));
         var mark = new ClusterFingerprint(own.Fingerprint.Id ^ idError, own.Fingerprint.BootstrapId ^ foundingError);
-        endpoint.Home.OnProbed([own with { Fingerprint = mark }], [served.Address]);
+        endpoint.Home.OnProbed([Describe(mark, served.Address, level: 0)], [served.Address], isHomeServing: true);
         var isOwn = mark == own.Fingerprint;
 
         using var put = endpoint.Calls.AsyncUnaryCall(EtcdMethods.Put, null, default, new PutRequest { Key = ByteString.CopyFrom(1) });
@@ -59,14 +60,13 @@ public sealed class ClusterFingerprintTests
     [Fact]
     public void A_node_that_waits_for_its_founders_does_not_keep_a_client_from_a_working_cluster()
     {
-        var blank = new SeenCluster(new(Id: 1, BootstrapId: 0), ["a"], Members: [1, 2, 3, 4], Term: 0, FeatureLevel: 1);
-        var working = new SeenCluster(new(Id: 2, BootstrapId: 7), ["b"], Members: [1, 2, 3], Term: 1, FeatureLevel: 10);
+        var blank = Describe(new(Id: 1, BootstrapId: 0), "a", level: 1);
+        var working = Describe(new(Id: 2, BootstrapId: 7), "b", level: 12);
         var home = new HomeCluster();
 
-        home.OnProbed(SeenCluster.Group([blank]), ["a", "b"]);
-        home.OnProbed(SeenCluster.Group([blank, working]), ["a", "b"]);
+        home.OnProbed(SeenCluster.Group([blank]), ["a", "b"], isHomeServing: true);
 
-        home.Current!.Fingerprint.ShouldBe(working.Fingerprint);
+        home.OnProbed(SeenCluster.Group([blank, working]), ["a", "b"], isHomeServing: true)!.Fingerprint.ShouldBe(working.Fingerprint);
     }
 
     [Theory]
@@ -74,17 +74,7 @@ public sealed class ClusterFingerprintTests
     [InlineData(10, false)]
     [InlineData(11, true)]
     public void Only_recent_releases_reauthorize_watches(uint level, bool reauthorizes) =>
-        new SeenCluster(new(Id: 1, BootstrapId: 7), ["a"], Members: [1], Term: 1, level).ReauthorizesWatches.ShouldBe(reauthorizes);
-
-    [Fact]
-    public void The_feature_level_falls_when_an_older_release_returns_without_a_bootstrap_ID()
-    {
-        var upgraded = new SeenCluster(new(Id: 1, BootstrapId: 7), ["a"], Members: [1], Term: 2, FeatureLevel: 11);
-
-        var updated = upgraded.UpdateFrom(upgraded with { Fingerprint = new(Id: 1, BootstrapId: 0), FeatureLevel = 10 }, ["a"]);
-
-        (updated.Fingerprint, updated.FeatureLevel).ShouldBe((upgraded.Fingerprint, 10u));
-    }
+        Describe(new(Id: 1, BootstrapId: 7), "a", level).ReauthorizesWatches.ShouldBe(reauthorizes);
 
     [Fact]
     public async Task A_client_relies_on_the_server_to_reauthorize_watches_only_once_it_has_identified_the_cluster()
@@ -219,4 +209,7 @@ public sealed class ClusterFingerprintTests
         await watch.MoveNextAsync().AsTask().InTime();
         watch.Current.Revision.ShouldBe(next);
     }
+
+    private static SeenCluster Describe(ClusterFingerprint cluster, string address, uint level) =>
+        new(ClusterLineage.Of(cluster, recorded: null), [address], level);
 }

@@ -1,7 +1,9 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Transport;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
+using Google.Protobuf;
 using Grpc.Core;
 using static ActorQuorum.Tests.Clients.SessionFixture;
 using static ActorQuorum.Tests.Delays;
@@ -15,16 +17,42 @@ public sealed class ClusterSurveyTests
     private const string List = nameof(EtcdMethods.MemberList);
 
     [Theory, AllCombinations]
-    public void Silent_endpoints_delay_the_first_call_by_a_second_or_longer_if_they_are_many(bool areMany, bool isStream) => Run(async () =>
+    public void Silent_endpoints_delay_the_first_call_by_two_seconds_but_only_briefly_beside_a_majority(
+        [Values(1, 3)] int healthy, bool isStream) => Run(async () =>
     {
-        using var client = new SessionFixture(new(1), areMany ? 6 : 5);
-        client.SetAll(areMany ? NodeCondition.Slow : NodeCondition.Hung);
-        client.Nodes[0].Condition = NodeCondition.Healthy;
-        if (areMany) client.Nodes[0].Cluster = new(7);
-        var call = client.CallAsync(isStream ? CreateRules(RetryMode.Stream, 2) : CreateRules(RetryMode.Deduplicated));
-        await PassAsync(0.5);
-        client.SetAll(NodeCondition.Healthy);
-        (await call).RequireSuccess(areMany ? 1.4 : 1.1);
+        using var client = new SessionFixture(new(1), addresses: 5);
+        foreach (var node in client.Nodes.Skip(healthy)) node.Condition = NodeCondition.Hung;
+        var end = await client.CallAsync(isStream ? CreateRules(RetryMode.Stream, 2) : CreateRules(RetryMode.Deduplicated));
+        end.RequireSuccess(healthy == 1 ? 2.1 : 0.3);
+    });
+
+    [Fact]
+    public void A_new_client_finds_a_replacement_that_responds_after_the_old_majority() => Run(async () =>
+    {
+        using var client = new SessionFixture(new(1), addresses: 3);
+        var replacement = client.Nodes[2].Cluster = client.Cluster.Derive(ClusterIntent.Recover, id: 7);
+        client.Nodes[2].BeforeAsync = call => PassAsync(0.2, call.Ended);
+
+        await WriteAsync(client);
+
+        (client.Cluster.Effects, replacement.Effects).ShouldBe((0, 1));
+    });
+
+    [Fact]
+    public void A_running_client_finds_a_replacement_at_a_silent_endpoint_within_five_seconds() => Run(async () =>
+    {
+        using var client = new SessionFixture(new(1), addresses: 3);
+        client.Nodes[2].Condition = NodeCondition.Down;
+        await WriteAsync(client);
+        var replacement = client.Nodes[2].Cluster = client.Cluster.Derive(ClusterIntent.Recover, id: 7);
+        client.Nodes[2].Condition = NodeCondition.Healthy;
+        await PassAsync(5.1);
+        await WriteAsync(client);
+        await PassAsync(0.1);
+
+        await WriteAsync(client);
+
+        replacement.Effects.ShouldBe(1);
     });
 
     [Theory, AllCombinations]
@@ -47,7 +75,7 @@ public sealed class ClusterSurveyTests
     {
         using var client = new SessionFixture(new(1), addresses);
         if (!checksClusterId) client.Cluster.Founding = 0;
-        if (!checksClusterId && isNew) client.Cluster.Term = 0;
+        if (!checksClusterId && isNew) client.Cluster.IsBootstrapping = true;
         if (!checksClusterId || isNew) client.Cluster.Level = 1;
         await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         var calls = isBusy ? 18 : 6;
@@ -92,7 +120,7 @@ public sealed class ClusterSurveyTests
         for (var step = 0; step < 2; step++)
         {
             await PassAsync(1.1);
-            if (onlyWatches) client.Session.OnClusterResponse(old, hasQuorum: false);
+            if (onlyWatches) client.Session.OnClusterResponse(old);
             else await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         }
 
@@ -100,17 +128,6 @@ public sealed class ClusterSurveyTests
         (await Record.ExceptionAsync(() => client.Session.AdmitAsync(old, default, default)) is CallFailedException).ShouldBe(responds);
     });
 
-    [Fact]
-    public void After_an_upgrade_the_client_learns_the_clusters_identity_without_waiting_for_a_hung_node() => Run(async () =>
-    {
-        using var client = new SessionFixture(new(1), addresses: 3);
-        client.Cluster.Founding = 0;
-        await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
-        await PassAsync(61);
-        client.Cluster.Founding = client.Cluster.Id;
-        client.Nodes[1].Condition = NodeCondition.Hung;
-        await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
-        await PassAsync(0.1);
-        client.Session.Home.Current!.Fingerprint.BootstrapId.ShouldBe(client.Cluster.Founding);
-    });
+    private static Task<ByteString> WriteAsync(SessionFixture client) => client.Session.Runner.CallAsync(
+        (endpoint, options) => Start(endpoint, options, ByteString.CopyFromUtf8("write")), CreateRules(RetryMode.Deduplicated));
 }

@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Transport;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using Google.Protobuf;

@@ -1,5 +1,7 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -13,16 +15,17 @@ internal sealed class FakeClusterState(ulong id)
 
     public ulong Id { get; } = id;
 
-    /// <summary>Zero for etcd and for older releases, which check no mark.</summary>
+    /// <summary>Zero for etcd, which checks no mark, and for nodes that are still bootstrapping.</summary>
     public ulong Founding { get; set; } = id;
 
     public uint Level { get; set; } = 10;
 
-    public ulong Term { get; set; } = 1;
+    public bool IsBootstrapping { get; set; }
 
-    public ulong[] Members { get; set; } = [1, 2, 3];
+    public bool IsInMemory { get; set; }
 
-    public Func<ulong, string> GetPeerUrl { get; set; } = member => $"http://n{member}:2380";
+    /// <summary>Null unless the cluster was created from the data of another one.</summary>
+    public ClusterLineage? Record { get; private init; }
 
     public ulong Leader { get; set; } = 1;
 
@@ -40,6 +43,14 @@ internal sealed class FakeClusterState(ulong id)
     public int Effects => _effects.Values.Sum();
 
     public ByteString Answer => new PutResponse { Header = new() { ClusterId = Id, MemberId = 1, Revision = 1 } }.ToByteString();
+
+    /// <summary>Returns a cluster that an operator has just created from this one's data.</summary>
+    public FakeClusterState Derive(ClusterIntent intent, ulong id)
+    {
+        var now = Scheduler.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var record = ClusterLineage.Of(new(Id, Founding), Record).Derive(intent, id, now);
+        return new(record.Cluster.Id) { Record = record };
+    }
 
     public int CountEffects(ByteString request) => _effects.GetValueOrDefault(request);
 

@@ -1,5 +1,7 @@
 using ActorQuorum.Client.Transport;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
+using Google.Protobuf;
 using Grpc.Core;
 using static ActorQuorum.Tests.Delays;
 
@@ -59,7 +61,7 @@ internal sealed class FakeServer(FakeClusterState cluster, ulong id)
         if (Condition == NodeCondition.Hung || (Condition == NodeCondition.Leaderless && call.IsQuorumCheck)) await call.HangAsync();
         if (Cluster.Founding != 0 && ClusterFingerprint.TryParse(mark, out var wanted) && wanted.Id != Cluster.Id)
             throw new RpcException(new(StatusCode.Unavailable, EtcdErrors.OtherCluster));
-        var header = new ResponseHeader { ClusterId = Cluster.Id, MemberId = id, RaftTerm = Cluster.Term };
+        var header = new ResponseHeader { ClusterId = Cluster.Id, MemberId = id };
         return call.Method switch
         {
             nameof(EtcdMethods.Status) => GetStatus(header),
@@ -76,12 +78,14 @@ internal sealed class FakeServer(FakeClusterState cluster, ulong id)
         return status;
     }
 
-    private MemberListResponse ListMembers(ResponseHeader header)
+    private MemberListResponse ListMembers(ResponseHeader header) => new()
     {
-        var list = new MemberListResponse { Header = header, Founding = Cluster.Founding, FeatureLevel = Cluster.Level };
-        foreach (var member in Cluster.Members) list.Members.Add(item: new() { ID = member, PeerURLs = { Cluster.GetPeerUrl(member) } });
-        return list;
-    }
+        Header = header,
+        Founding = Cluster.Founding,
+        FeatureLevel = Cluster.Founding != 0 || Cluster.IsBootstrapping ? Cluster.Level : 0,
+        Lineage = ByteString.CopyFrom(Cluster.Record?.Encode()),
+        IsInMemory = Cluster.IsInMemory,
+    };
 
     private async Task<object> ServeAsync(FakeCall call)
     {

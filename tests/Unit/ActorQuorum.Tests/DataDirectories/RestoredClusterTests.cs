@@ -103,7 +103,7 @@ public sealed class RestoredClusterTests
             var disk = new SimulatedDisk(1);
             SnapshotFixture.Write(disk, "backup/a.snap", SnapshotFixture.Head(41, term: 3), EtcdDatabase.CreateSample().Read().Store);
             var options = CreateOptions(s_names) with { Name = name };
-            new SnapshotRestore(disk, options, () => 1).RestoreInitialMember(disk.OpenRead("backup/a.snap"), "backup/a.snap");
+            new SnapshotRestore(disk, options, () => 1).RestoreInitialMember(disk.OpenRead("backup/a.snap"), "a", DateTimeOffset.UnixEpoch);
 
             var store = new KeyValueStore();
             using var storage = LiveStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
@@ -130,7 +130,7 @@ public sealed class RestoredClusterTests
         foreach (var name in s_names)
         {
             new SnapshotRestore(new LocalFileSystem(), cluster.Options(name), () => 1)
-                .RestoreInitialMember(disk.OpenRead("backup/a.snap"), "a");
+                .RestoreInitialMember(disk.OpenRead("backup/a.snap"), "a", DateTimeOffset.UtcNow);
             await cluster.StartAsync(name);
         }
 
@@ -162,7 +162,7 @@ public sealed class RestoredClusterTests
 
     private static ulong Restore(IFileSystem files, NodeOptions options, EtcdDatabase? etcd = null, RevisionChange change = default) =>
         new SnapshotRestore(files, options, new Incarnations(TimeProvider.System).Next) { Change = change }
-            .RestoreInitialMember((etcd ?? EtcdDatabase.CreateSample()).Read()).ClusterId;
+            .RestoreInitialMember((etcd ?? EtcdDatabase.CreateSample()).Read(), DateTimeOffset.UtcNow).ClusterId;
 
     private static async Task ShouldHaveAllDataAsync(QuorumNode node)
     {

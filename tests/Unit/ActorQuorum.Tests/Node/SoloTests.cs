@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
-using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Metrics;
 
 namespace ActorQuorum.Tests.Node;
@@ -35,21 +34,6 @@ public sealed class SoloTests
         (await GetKeysAsync(node)).ShouldBe(["before", "mine"]);
         (await GetKeysAsync(others[0])).ShouldBe(["after", "before"]);
         node.Completion.IsCompleted.ShouldBeFalse();
-    }
-
-    [Fact]
-    [Trait("Length", "medium")]
-    public async Task A_removed_member_that_goes_solo_does_not_count_as_a_recovery()
-    {
-        await using var cluster = await DiskCluster.StartAsync(3);
-        var leader = await cluster.LeaderAsync();
-        var node = cluster.Nodes.First(other => other != leader);
-        await leader.DetachAsync([node.Status.Self.Id]).InTime();
-        await Eventually.ShouldBeAsync(() => node.View.SeemsRemoved, "the node knows of its removal");
-
-        await node.SoloAsync().InTime();
-
-        SoloClusterId.Matches(node.Status.ClusterId).ShouldBeTrue();
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
@@ -10,6 +11,9 @@ internal enum ForeignClusterKind
 
     /// <summary>One node that was restored from a backup of the cluster. It has the same users and leases.</summary>
     Restored,
+
+    /// <summary>Like <see cref="Restored"/>, but the node is a fork, which does not replace the cluster.</summary>
+    Drill,
 
     /// <summary>
     /// An empty cluster that was bootstrapped from the same configuration, so that its cluster ID and member IDs are the same.
@@ -29,10 +33,11 @@ internal sealed record ForeignClusterNode(SimulatedNode Node, SimulatedServers S
         var nodes = kind == ForeignClusterKind.Twin ? first.Nodes.Count : 1;
         var second = new SimulatedCluster(CommandSet.Current, nodes, ~first.Seed, simulation: first.Simulation);
         var node = second.RunUntilLeader();
-        if (kind == ForeignClusterKind.Restored)
+        if (kind is ForeignClusterKind.Restored or ForeignClusterKind.Drill)
         {
             second.Crash(node);
-            node = node.RestoreBackup(SaveBackup(first), first.Invariants.Committed.Entries);
+            var intent = kind == ForeignClusterKind.Drill ? ClusterIntent.Fork : ClusterIntent.Recover;
+            node = node.RestoreBackup(SaveBackup(first), first.Invariants.Committed.Entries, intent);
             node.Start();
         }
 

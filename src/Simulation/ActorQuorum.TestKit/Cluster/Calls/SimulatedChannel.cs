@@ -1,6 +1,6 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
-using ActorQuorum.Etcd;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit.Processes;
 using Grpc.Core;

@@ -109,6 +109,10 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     public MembershipAnnouncement? GetNotice(MemberId member) => _endpoints[member].Announcement;
 
+    /// <summary>Returns the announcement of the node with this name, or null if it is down or cut off from the caller.</summary>
+    public MembershipAnnouncement? Probe(MemberId from, string name) =>
+        _endpoints.Values.FirstOrDefault(node => node.Name == name && AreLinked(from, node.Identity.Self))?.Announcement;
+
     /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
     public void Heal()
     {

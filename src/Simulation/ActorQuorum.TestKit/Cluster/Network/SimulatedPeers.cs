@@ -48,5 +48,7 @@ internal sealed class SimulatedPeers(
         ? new(member, IsConnected: true) { Announcement = network.GetNotice(member) }
         : new(member, IsConnected: false);
 
+    public Task<MembershipAnnouncement?> ProbeAsync(MemberContact node) => Task.FromResult(network.Probe(self, node.Name));
+
     public int? GetSupportedLevel(MemberId member) => network.GetSupportedLevel(self, member);
 }

@@ -58,22 +58,6 @@ internal static class Directories
         await MemberChange.RunAsync(() => trial.N1.Aq("member", "remove", "n3"));
     }
 
-    public static async Task RecoverTwiceAsync(Trial trial)
-    {
-        await trial.StartAsync(2);
-        await trial.StopAsync();
-        foreach (var machine in trial.Machines) await machine.ChangeDataAsync("recover");
-        foreach (var machine in trial.Machines) await machine.StartAsync();
-        await trial.SeeAsync(trial.N1);
-
-        await trial.N2.StopAsync();
-        await trial.N2.ChangeDataAsync("reset");
-        await MemberChange.RunAsync(() => trial.N1.Aq("member", "add", trial.N2.Member.MemberArgument));
-        trial.N2.Configure($"cluster.join = [\"{trial.N1.Member.ClientAddress}\"]");
-        await trial.N2.StartAsync();
-        await trial.WaitUntilHealthyAsync(trial.N2);
-    }
-
     private static string Copy(Machine machine)
     {
         var original = machine.Member.DataDirectory;

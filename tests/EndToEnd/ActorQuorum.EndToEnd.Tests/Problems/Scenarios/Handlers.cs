@@ -1,6 +1,7 @@
 using ActorQuorum.Chaos.Member;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.DataDirectories.Offline;
@@ -88,8 +89,9 @@ internal static class Handlers
         var log = new DurableState(
             HardState.Initial with { Term = 1 }, [.. commands.Select((command, i) => new Entry(i + 1, 1, EntryKind.Command, command))]);
         OfflineNodeStore.MakeSoloDirectory(
-            files, options.DataDirectory, new(cluster.ClusterId, cluster.Self.Id, cluster.Self.Name, 1) { Era = 1 }, cluster.Self,
-            new(new(), log), options.Log.SegmentSizeBytes, DateTimeOffset.UtcNow, commands: []);
+            files, options.DataDirectory, new(cluster.ClusterId, cluster.Self.Id, cluster.Self.Name, 1) { Era = 1 },
+            ClusterLineage.Of(new(cluster.ClusterId, 0), recorded: null), cluster.Self, new(new(), log), options.Log.SegmentSizeBytes,
+            DateTimeOffset.UtcNow, commands: []);
     }
 
     private static ByteString ToBytes(string text) => ByteString.CopyFromUtf8(text);

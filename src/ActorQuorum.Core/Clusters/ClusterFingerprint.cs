@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace ActorQuorum.Etcd;
+namespace ActorQuorum.Core.Clusters;
 
 /// <summary>
 /// Identifies a cluster more precisely than its ID alone. A client sends this value as gRPC metadata with each call, so that a node of a
