@@ -191,7 +191,7 @@ groups:
           description: Start any member that is down. If no majority agrees, see docs/operate/corruption.md.
 
       - alert: ActorQuorumIdentityInDoubt
-        expr: actorquorum_problem{kind=~"other-cluster|recovered-twice|copied-directory"} == 1
+        expr: actorquorum_problem{kind=~"other-cluster|copied-directory"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Core.Clusters;
 
-/// <summary>What an operator means by creating a new cluster from the data of a source cluster.</summary>
+/// <summary>An operator's purpose in creating a new cluster from the data of a source cluster.</summary>
 internal enum ClusterIntent
 {
     /// <summary>The new cluster takes the place of its source. It is a fork if its source was one.</summary>

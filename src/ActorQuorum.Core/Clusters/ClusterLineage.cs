@@ -64,7 +64,7 @@ internal sealed record ClusterLineage(ClusterFingerprint Cluster, ClusterFingerp
     public bool YieldsFork(ClusterIntent intent) => intent == ClusterIntent.Fork || (intent == ClusterIntent.Recover && IsFork);
 
     /// <summary>Returns the lineage of a new cluster with this one's data. It is later than this one even if the clock is behind.</summary>
-    /// <param name="intent">What the operator means.</param>
+    /// <param name="intent">The operator's intent.</param>
     /// <param name="uniqueId">The number from which the new cluster's ID is made.</param>
     /// <param name="nowMs">The time on the operator's machine, in Unix milliseconds.</param>
     public ClusterLineage Derive(ClusterIntent intent, ulong uniqueId, long nowMs)

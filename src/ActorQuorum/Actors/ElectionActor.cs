@@ -7,7 +7,6 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
@@ -79,7 +78,6 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         {
             case Received received: OnReceived(received); break;
             case FromForeignNode foreign: _foreignClusters.OnRejected(foreign); break;
-            case RejectedCaller caller: _foreignClusters.OnRejected(caller); break;
             case ElectionWork(var messages):
                 foreach (var each in messages)
                 {

@@ -18,10 +18,6 @@ internal sealed class Incarnations(TimeProvider time, Func<int, int>? randomBelo
 
     private ulong _highestKnown;
 
-    /// <summary>Returns how long ago a data directory was created, if the clock was right.</summary>
-    public static TimeSpan GetAge(ulong incarnation, TimeProvider time) =>
-        time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds((long)(incarnation >> RandomBits));
-
     /// <summary>Makes all later incarnations higher than <paramref name="known"/>.</summary>
     public void Exceed(ulong known) => Volatile.Write(ref _highestKnown, Math.Max(known, Volatile.Read(ref _highestKnown)));
 

@@ -7,8 +7,6 @@ using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.LocalFiles;
-using Google.Protobuf;
-using Grpc.Core;
 using Member = ActorQuorum.Etcd.Member;
 
 namespace ActorQuorum.Joining;
@@ -94,19 +92,7 @@ internal static class ClusterJoiner
     public static async Task<MemberListResponse> ListMembersAsync(
         NodeOptions options, TlsClient? tls, bool isFirstJoin, CancellationToken cancellationToken)
     {
-        var request = new MemberListRequest { Linearizable = isFirstJoin }.ToByteString();
-        var method = EtcdMethods.Encoded("Cluster", "MemberList");
-        var response = await CallAsync(options, tls, method, request, triesOnce: !isFirstJoin, cancellationToken).ConfigureAwait(false);
-        return MemberListResponse.Parser.ParseFrom(response);
-    }
-
-    /// <summary>Reads from the node at one of the join addresses.</summary>
-    private static async Task<TResponse> CallAsync<TRequest, TResponse>(
-        NodeOptions options, TlsClient? tls, Method<TRequest, TResponse> method, TRequest request, bool triesOnce,
-        CancellationToken cancellationToken)
-        where TRequest : class
-        where TResponse : class
-    {
+        var request = new MemberListRequest { Linearizable = isFirstJoin };
         var usesOwnCertificates = tls is null
             && (options.Server.Tls is { AllowsPlain: false } || options.JoinAddresses.All(EndpointAddress.IsTls));
 
@@ -122,13 +108,13 @@ internal static class ClusterJoiner
                 [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, NodeTlsClientFactory.Names))],
                 home: new() { AcceptsForks = true })
             {
-                TriesOnce = triesOnce,
+                TriesOnce = !isFirstJoin,
             };
             try
             {
                 return await session.Runner.CallAsync(
-                    (node, call) => node.Calls.AsyncUnaryCall(method, null, call, request),
-                    CallRules.Read(triesOnce ? RejoinTimeout : Timeout), cancellationToken).ConfigureAwait(false);
+                    (node, call) => node.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, call, request),
+                    CallRules.Read(isFirstJoin ? Timeout : RejoinTimeout), cancellationToken).ConfigureAwait(false);
             }
             catch (CallFailedException e) when (e.IsTlsError)
             {

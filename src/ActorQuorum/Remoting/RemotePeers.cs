@@ -70,7 +70,6 @@ internal sealed partial class RemotePeers : IPeers
     {
         _nodeActor = node;
         _isStarted = true;
-        PeerAdmission.Get(_system).OnRejectedCaller = caller => _system.ActorSelection($"/user/{PeerRouting.Election}").Tell(caller);
         PeerMessageReceiver.Get(_system).Open(this);
     }
 

@@ -164,6 +164,19 @@ internal sealed class Replica(
         FindRemovalMarker(options, storage)?.Set(isRemoved);
     }
 
+    /// <summary>
+    /// Makes later starts fail with the same error, and returns the error with which to stop now. The write of the <see cref="StopMarker"/>
+    /// is synchronous, so that it precedes the process exit.
+    /// </summary>
+    /// <param name="error">The cause and the remedy.</param>
+    /// <param name="alternative">Another remedy, which ends with deleting the marker, or null.</param>
+    public string StayStopped(string error, string? alternative = null)
+    {
+        if (Snapshots is not { Files: var files }) return error;
+        var marker = new StopMarker(files, options.DataDirectory, storage.Incarnation);
+        return marker.Write(alternative is null ? error : $"{error} {alternative}, and delete {marker.Path}.");
+    }
+
     public RaftOptions ToRaftOptions(TimeProvider time) => new()
     {
         Self = Self,

@@ -244,7 +244,7 @@ internal sealed class ReplicaView(
     public bool IsReportedRemoved { get; set; }
 
     /// <summary>
-    /// What this node announces on incoming connections. Until this process has seen a configuration committed, it lists the first members
+    /// The announcement for incoming connections. Until this process has seen a configuration committed, it lists the first members
     /// at index zero, from which no member concludes its removal.
     /// </summary>
     public MembershipAnnouncement Announcement { get; private set; } =

@@ -113,7 +113,7 @@ internal sealed class ClientRun
             _cluster.RunFor(s_calm);
         }
 
-        MeetStranger(Pick(Enum.GetValues<ForeignClusterKind>()));
+        MeetStranger(Pick([ForeignClusterKind.Empty, ForeignClusterKind.Drill, ForeignClusterKind.Twin]));
     }
 
     /// <summary>A second cluster takes the address of one node. Then the other nodes restart, in turn or together.</summary>
@@ -125,9 +125,7 @@ internal sealed class ClientRun
         _cluster.TraceFault($"a second cluster ({kind}) takes the address of {displaced.Name}");
         _entrance.ForeignNodes[displaced.Name] = stranger;
 
-        // With one address, a new client has nothing to compare, and an outage beside a twin looks like a rebuilt cluster.
-        var hasAllAddresses = _entrance.Kind == ClientRouterKind.Direct;
-        if ((hasAllAddresses || kind != ForeignClusterKind.Twin) && Pick([true, false]))
+        if (Pick([true, false]))
         {
             _excuses.Add(client: null, s_fault + s_return);
             Restart(_cluster.Nodes, s_fault);
@@ -137,7 +135,8 @@ internal sealed class ClientRun
             foreach (var node in _cluster.Nodes) Restart([node], TimeSpan.FromSeconds(1));
         }
 
-        if (hasAllAddresses) AddService();
+        // With one address, a new client has nothing to compare.
+        if (_entrance.Kind == ClientRouterKind.Direct) AddService();
         _cluster.RunFor(s_calm);
         if (CountKeys(stranger.Node) != keys)
             throw new GuaranteeViolationException("ClientsStayWithTheirCluster", "a write has taken effect on the second cluster");

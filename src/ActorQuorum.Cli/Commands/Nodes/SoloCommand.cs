@@ -3,7 +3,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Clusters;
-using ActorQuorum.Joining;
+using ActorQuorum.Node;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
@@ -20,7 +20,7 @@ internal sealed class SoloCommand
     public static Command Build() => new SoloCommand().Attach(
         new DocumentedCommand(
             "solo",
-            "Separates a node from its cluster as a fork, which is a single-node cluster beside the old one. The node can be stopped or "
+            "Separates a node from its cluster as a single-node cluster (a fork). The node can be stopped or "
             + "running, and does not need the consent of the other members. It keeps its data, and gets a new cluster ID, a higher term "
             + "and a higher revision. The old cluster continues without it, and keeps its clients.",
             "aq solo -c config/n1.conf",

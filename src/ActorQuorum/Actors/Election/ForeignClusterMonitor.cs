@@ -2,11 +2,8 @@ using ActorQuorum.Actors.Shared;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.DataDirectories;
-using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
-using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors.Election;
@@ -24,11 +21,8 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
 {
     private const string Remedy = "If the other cluster is obsolete, stop its nodes. "
         + "Otherwise remove this member from that cluster, or correct the member's address there (docs/reference/recovery.md).";
-
-    /// <summary>
-    /// A cluster older than this is presumed intentional: a claim then more likely comes from a forgotten machine that has returned.
-    /// </summary>
-    private static readonly TimeSpan s_maxAccidentAge = TimeSpan.FromHours(1);
+    private const string JoinAdvice =
+        "with the client addresses of that cluster in cluster.join or --join (`aq etcd`: with --initial-cluster-state existing)";
 
     /// <summary>How long the problem stays reported after the last claim, in addition to two election timeouts.</summary>
     private static readonly TimeSpan s_problemTime = TimeSpan.FromSeconds(10);
@@ -59,14 +53,6 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
             OnClaim(message, PeerMessageValidator.NameOf(foreign.Header));
     }
 
-    /// <summary>Checks a caller whose certificate was rejected. Such a caller is not trusted, so its claim never stops this node.</summary>
-    public void OnRejected(RejectedCaller caller)
-    {
-        var announcement = caller.Announcement;
-        if (announcement.ClusterId != replica.Storage.ClusterId && announcement.Members.Contains(replica.Self))
-            Report(Describe($"The node at {caller.Host}"));
-    }
-
     public void Tick()
     {
         if (_lastClaim is null || host.Now - _lastClaim < s_problemTime + 2 * replica.Options.Election.Timeout) return;
@@ -76,57 +62,37 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
 
     private void OnClaim(RaftMessage claim, string sender)
     {
-        if (WasBootstrappedByAccident(claim)) throw Stop(sender);
-        var description = Describe(sender);
+        var description = $"{sender} belongs to another cluster, which counts {replica.Name} as a member.";
+        if (WasBootstrappedByAccident(claim))
+        {
+            throw new DataDirectoryException(replica.StayStopped(
+                $"{replica.Name} started without data and bootstrapped a new cluster, but the cluster of {sender} counts it as a member. "
+                + $"Move {replica.Options.DataDirectory} away: any writes that the new cluster accepted exist only in that directory. "
+                + $"Then start the node {JoinAdvice}.",
+                alternative: "To keep the new cluster instead, stop the other cluster or remove this member from it"));
+        }
 
-        // This node would wait forever for the other initial members, and serve serializable reads from an empty store. Stop it while its
-        // data directory can still join the other cluster.
+        // This node would wait forever for the other initial members. Stop it while its data directory can still join the other cluster.
         if (claim is Heartbeat && !core.UnknownFounders.IsEmpty && !replica.Storage.IsRebuilt && host.Now >= _gracePeriodEnd)
-            throw new DataDirectoryException($"{description} {replica.Name} has no data, so start it {ForeignClusterMarker.JoinAdvice}.");
-        Report(description);
-    }
+            throw new DataDirectoryException($"{description} {replica.Name} has no data, so start it {JoinAdvice}.");
 
-    private string Describe(string sender) => $"{sender} belongs to another cluster, which counts {replica.Name} as a member.";
-
-    private void Report(string description)
-    {
-        var isReported = _lastClaim is not null;
-        _lastClaim = host.Now;
-        if (isReported) return;
         var remedy = core.CanVote ? Remedy : $"To join that cluster, restart {replica.Name} with cluster.join or --join.";
-        replica.View.Problems.Set(new(ProblemKind.OtherCluster, description, remedy));
+        if (_lastClaim is null) replica.View.Problems.Set(new(ProblemKind.OtherCluster, description, remedy));
+        _lastClaim = host.Now;
     }
 
     private bool WasBootstrappedByAccident(RaftMessage claim)
     {
-        // An accidental cluster still has its initial membership, and was not created by a restore or a recovery (IsRebuilt). Nor is it an
-        // accident if the sender has the ID of one of our members: someone then started a second cluster from a copy of our configuration.
+        // No operator has said that this cluster is meant: it was neither restored nor recovered (IsRebuilt), and has its initial members.
+        // If the sender has the ID of one of them, someone has started a second cluster from a copy of our configuration instead.
         if (replica.Storage.IsRebuilt || !core.IsAsFounded || core.Membership.Find(claim.From) is not null) return false;
 
-        // A single-member cluster that has never been written to has nothing to lose, so it stops regardless of its age.
+        // A single node that has never been written to has nothing to lose.
         var isAlone = core.Membership.Members.Length == 1;
         if (isAlone && replica.Storage.RecoveredIndex == 0 && replica.View.State.View.Revision <= 1) return true;
 
-        // An incarnation identifies a data directory, and increases with its creation time. This node is the accident only if its directory
-        // is newer than the one that the other cluster knows.
-        var claimedIncarnation = claim is Heartbeat { KnownIncarnation: > 0 } heartbeat ? heartbeat.KnownIncarnation : claim.Incarnation;
-        if (replica.Storage.Incarnation <= claimedIncarnation) return false;
-        var isYoung = Incarnations.GetAge(replica.Storage.Incarnation, host.Time) < s_maxAccidentAge;
-
-        // A heartbeat proves that the other cluster has a leader, and so a quorum. A cluster of several members stops only if it is young
-        // and gets a heartbeat, so that one leftover machine cannot stop a cluster that was recreated on purpose. For a single member,
-        // either sign is enough.
-        return isAlone ? claim is Heartbeat || isYoung : claim is Heartbeat && isYoung;
-    }
-
-    /// <summary>
-    /// Writes the marker file and returns the exception that stops the node. The write is synchronous, so that it precedes the process
-    /// exit.
-    /// </summary>
-    private DataDirectoryException Stop(string sender)
-    {
-        var text =
-            $"{replica.Name} started without data and bootstrapped a new cluster, but the cluster of {sender} counts it as a member.";
-        return replica.Storage.ForeignCluster?.Write(text) ?? new($"{text} Start it {ForeignClusterMarker.JoinAdvice}.");
+        // A heartbeat proves that both clusters can accept writes, so the newer one stops. Incarnations rise with the creation time.
+        return claim is Heartbeat heartbeat
+            && replica.Storage.Incarnation > (heartbeat.KnownIncarnation > 0 ? heartbeat.KnownIncarnation : heartbeat.Incarnation);
     }
 }

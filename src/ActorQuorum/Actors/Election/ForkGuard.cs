@@ -118,14 +118,11 @@ internal sealed class ForkGuard(Replica replica, RaftCore core)
         $"The log of the leader {replica.NameOf(leader)} conflicts with entries that {replica.Name} has committed, "
         + "probably because members were started from old disks or directories.";
 
-    /// <summary>
-    /// Writes the stop marker and returns the exception to throw. The write is synchronous, so that it precedes the process exit.
-    /// </summary>
     private HistoryForkedException Halt(MemberId leader)
     {
-        if (replica.Snapshots is not { Files: var files }) return new(Describe(leader));
+        if (replica.Snapshots is null) return new(Describe(leader));
         var root = replica.Options.DataDirectory;
-        return new(new StopMarker(files, root, replica.Storage.Incarnation).Write(
+        return new(replica.StayStopped(
             $"{Describe(leader)} {root} may hold the only copy of acknowledged writes, so {replica.Name} stays stopped. "
             + "To keep its data, stop all members, copy their data directories, and run `aq recover` on this one. "
             + $"If the other members have a quorum and you prefer their data, move {root} away and start this node with cluster.join "

@@ -1,4 +1,3 @@
-using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
@@ -40,14 +39,10 @@ internal sealed class ReplacementMonitor(BackgroundTaskContext context) : IBackg
     private void Check(string address, MembershipAnnouncement? announcement)
     {
         if (announcement?.Lineage.Replaces(_replica.View.Lineage) != true) return;
-        var error = $"{_replica.Name} stops, because cluster {announcement.ClusterId:x16} at {address} has replaced its cluster "
-            + $"{_replica.View.ClusterId:x16} through a recovery or a restore.";
-        if (_replica.Snapshots is not { Files: var files }) throw new DataDirectoryException(error);
-
-        // The write is synchronous, so that it precedes the process exit.
-        var marker = new StopMarker(files, _replica.Options.DataDirectory, _replica.Storage.Incarnation);
-        throw new DataDirectoryException(marker.Write(
-            $"{error} Its data is intact. To join the new cluster, run `aq reset` and `aq member add`, and start the node with "
-            + $"cluster.join. To keep the old cluster instead, stop the new one and delete {marker.Path} (docs/reference/recovery.md)."));
+        throw new DataDirectoryException(_replica.StayStopped(
+            $"{_replica.Name} stops, because cluster {announcement.ClusterId:x16} at {address} has replaced its cluster "
+            + $"{_replica.View.ClusterId:x16} through a recovery or a restore. Its data is intact. To join the new cluster, run `aq reset` "
+            + "and `aq member add`, and start the node with cluster.join (docs/reference/recovery.md).",
+            alternative: "To keep the old cluster instead, stop the new one"));
     }
 }

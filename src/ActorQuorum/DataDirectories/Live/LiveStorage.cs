@@ -63,9 +63,6 @@ internal sealed class LiveStorage : IDisposable
     /// <inheritdoc cref="IdentityFile.IsRebuilt"/>
     public bool IsRebuilt => _directory is { Identity.IsRebuilt: true };
 
-    /// <summary>The marker that blocks a cluster which was bootstrapped by accident. Null for an in-memory node.</summary>
-    public ForeignClusterMarker? ForeignCluster { get; private init; }
-
     public ILogStore Log { get; }
 
     /// <summary>The snapshot files. Null for an in-memory node, which takes a snapshot only when a follower needs one.</summary>
@@ -120,7 +117,6 @@ internal sealed class LiveStorage : IDisposable
         var directory = DataDirectory.Open(files, options.DataDirectory, identity.ClusterId, self.Id, self.Name, newIncarnation);
         try
         {
-            new ForeignClusterMarker(files, directory).ThrowIfFound();
             new StopMarker(files, directory.Root, directory.Incarnation).ThrowIfFound();
             progress?.IsReading = true;
             var storage = Open(files, directory, options.Log, store, progress: progress);
@@ -175,7 +171,7 @@ internal sealed class LiveStorage : IDisposable
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
             {
                 LastProcessIndex = StoredLog.FindLastProcessIndex(log, durable.Entries, group.LastNotableIndex),
-                IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes, ForeignCluster = new(files, directory),
+                IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes,
                 LastNotableIndex = group.LastNotableIndex, Guard = new(files, directory, log), Checks = new(files, directory.Root),
             };
         }

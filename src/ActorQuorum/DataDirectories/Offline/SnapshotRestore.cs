@@ -35,7 +35,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
 
     public RevisionChange Change { get; init; }
 
-    /// <summary>What the operator has asked for, or null to go by the cluster's name (see <see cref="GetIntent"/>).</summary>
+    /// <summary>The operator's explicit intent, or null to go by the cluster's name (see <see cref="GetIntent"/>).</summary>
     public ClusterIntent? Intent { get; init; }
 
     /// <summary>
@@ -117,8 +117,8 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
 
     /// <summary>
     /// Turns the state into that of a new cluster, and returns a hash of the members' names, the file and that state. The cluster ID is
-    /// made from the hash, so only nodes that agree on all three can form a cluster (docs/internals/protocols.md, "Bootstrap a cluster on
-    /// restored data").
+    /// made from the hash, so only nodes that agree on all three can form a cluster
+    /// (docs/internals/protocols.md, "Bootstrap a cluster on restored data").
     /// </summary>
     private ulong PrepareSeed(KeyValueStore store, long index, long term, NumberSkip? skip, byte[] hash)
     {

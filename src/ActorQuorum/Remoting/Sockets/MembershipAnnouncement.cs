@@ -8,8 +8,7 @@ namespace ActorQuorum.Remoting.Sockets;
 /// <summary>
 /// The committed membership and the cluster's lineage, which a node announces on its incoming connections. This is the only way for a
 /// member to learn that it was removed, or its cluster replaced, while it was down, because the others no longer connect to it. The frame
-/// is Akka's heartbeat with the additional fields 14 and 15, which Akka.Remote ignores. A caller that receives another cluster's
-/// announcement replies with its own.
+/// is Akka's heartbeat with the additional fields 14 and 15, which Akka.Remote ignores.
 /// </summary>
 /// <param name="ClusterId">The sender's cluster.</param>
 /// <param name="Term">The term of the entry at <paramref name="Index"/>.</param>
@@ -24,8 +23,6 @@ internal sealed record MembershipAnnouncement(ulong ClusterId, long Term, long I
 
     /// <summary>The members' field holds 64-bit numbers: the cluster ID, the term and the index, followed by the members' IDs.</summary>
     private const int HeaderNumbers = 3;
-
-    private const int MaxFrameBytes = 4 << 10;
 
     public ClusterLineage Lineage { get; init; } = ClusterLineage.Of(new(ClusterId, BootstrapId: 0), recorded: null);
 
@@ -50,19 +47,6 @@ internal sealed record MembershipAnnouncement(ulong ClusterId, long Term, long I
             : null;
 
         ulong At(int at) => BinaryPrimitives.ReadUInt64LittleEndian(content.Span[(at * sizeof(ulong))..]);
-    }
-
-    /// <summary>Reads from a connection that Akka does not own, until an announcement arrives. Returns null at the stream's end.</summary>
-    public static async Task<MembershipAnnouncement?> ReceiveAsync(FrameBuffer received, CancellationToken cancellationToken)
-    {
-        while (await received.FillAsync(cancellationToken).ConfigureAwait(false))
-        {
-            for (var frames = received.TakeComplete(MaxFrameBytes); !frames.IsEmpty;)
-                if (Read(FrameBuffer.Split(ref frames)) is { } announcement)
-                    return announcement;
-        }
-
-        return null;
     }
 
     public byte[] ToFrame()

@@ -23,7 +23,6 @@ internal sealed class PeerAdmission : IExtension
     private const string NotForMember = "its certificate is not valid for the host of a member's peer address";
 
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>A live view of the other members' hosts, which any thread can enumerate.</summary>
     public IEnumerable<string> MemberHosts { get; set; } = [];
@@ -35,8 +34,6 @@ internal sealed class PeerAdmission : IExtension
 
     /// <summary>Returns the committed membership, which is sent to callers so that a removed member learns of its removal.</summary>
     public Func<MembershipAnnouncement?> GetAnnouncement { get; set; } = static () => null;
-
-    public Action<RejectedCaller> OnRejectedCaller { get; set; } = static _ => { };
 
     public static PeerAdmission Get(ActorSystem system) => system.WithExtension<PeerAdmission, Provider>();
 
@@ -79,19 +76,9 @@ internal sealed class PeerAdmission : IExtension
     }
 
     /// <summary>
-    /// Sends the committed membership to a caller that was rejected as <see cref="UnknownHost"/>, so that it can find out whether it was
-    /// removed. A caller from another cluster replies with its own membership, which is only used to report that cluster.
+    /// Sends the announcement to a caller that does not get to Akka: a <see cref="PeerProbe"/>, or one that was rejected as
+    /// <see cref="UnknownHost"/> and may need to learn that it was removed or replaced.
     /// </summary>
-    public async Task ExchangeAnnouncementsAsync(Stream stream, FrameBuffer received, string host, CancellationToken cancellationToken)
-    {
-        await AnnounceAsync(stream, cancellationToken).ConfigureAwait(false);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(s_replyTimeout);
-        if (await MembershipAnnouncement.ReceiveAsync(received, timeout.Token).ConfigureAwait(false) is { } reply)
-            OnRejectedCaller(new(host, reply));
-    }
-
-    /// <summary>Sends the announcement on a connection that Akka does not own.</summary>
     public ValueTask AnnounceAsync(Stream stream, CancellationToken cancellationToken) =>
         GetAnnouncement() is { } own ? stream.WriteAsync(FrameBuffer.AddPrefix(own.ToFrame()), cancellationToken) : default;
 

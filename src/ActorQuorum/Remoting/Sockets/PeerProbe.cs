@@ -38,7 +38,10 @@ internal static class PeerProbe
             var stream = secured ?? (Stream)network;
             using var received = new FrameBuffer(stream);
             await stream.WriteAsync(FrameBuffer.AddPrefix(LinkProgress.Heartbeat.Span), timeout.Token).ConfigureAwait(false);
-            return await MembershipAnnouncement.ReceiveAsync(received, timeout.Token).ConfigureAwait(false);
+            while (!received.HasFirstFrame())
+                if (!await received.FillAsync(timeout.Token).ConfigureAwait(false))
+                    return null;
+            return MembershipAnnouncement.Read(received.FirstFrame);
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)
         {

@@ -74,7 +74,8 @@ internal sealed class SocketReader(
             {
                 var frame = FrameBuffer.Split(ref frames);
                 if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) connection.Progress.RecordReceipt();
-                if (!connection.IsInbound && MembershipAnnouncement.Read(frame) is { } announcement) OnAnnouncement(announcement);
+                if (!connection.IsInbound && MembershipAnnouncement.Read(frame) is { } announcement)
+                    PeerSocketRegistry.Get(transport.System).RecordAnnouncement(connection.RemoteAddress, announcement);
 
                 // The first frame is Akka's handshake, which must go to Akka.Remote.
                 if (!_hasDelivered || !transport.Lanes.TryDeliver(frame))
@@ -86,14 +87,6 @@ internal sealed class SocketReader(
         {
             EventLoop.EndLending();
         }
-    }
-
-    private void OnAnnouncement(MembershipAnnouncement announcement)
-    {
-        PeerSocketRegistry.Get(transport.System).RecordAnnouncement(connection.RemoteAddress, announcement);
-
-        // A node of another cluster may reject this node's certificate, and would then never learn that this cluster counts it as a member.
-        if (announcement.ClusterId != _admission.GetAnnouncement()?.ClusterId) SendAnnouncement();
     }
 
     private void SendAnnouncement()

@@ -264,8 +264,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
                 var rejection = await admission.CheckAsync(
                     certificate, host, _tls!.Loaded.Certificate.TargetCertificate, Options.Host, handshake.Token).ConfigureAwait(false);
                 validation = validation with { Rejection = rejection };
-                if (rejection == PeerAdmission.UnknownHost)
-                    await admission.ExchangeAnnouncementsAsync(stream, received, host, handshake.Token).ConfigureAwait(false);
+                if (rejection == PeerAdmission.UnknownHost) await admission.AnnounceAsync(stream, handshake.Token).ConfigureAwait(false);
                 if (rejection is not null) throw new IOException(rejection);
             }
 

@@ -26,7 +26,7 @@ internal sealed class HomeCluster
 {
     /// <summary>
     /// How long the home cluster must not serve, while another one responds, before the client chooses anew. The delay outlasts an
-    /// election, and lets new connections through a load balancer find the remaining nodes of the home cluster.
+    /// election, and lets retries through a load balancer find the remaining nodes of the home cluster.
     /// </summary>
     private static readonly TimeSpan s_trialPeriod = TimeSpan.FromSeconds(5);
 
@@ -65,17 +65,11 @@ internal sealed class HomeCluster
     /// <summary>The current period in which the client follows one history of one cluster.</summary>
     public ClusterEpoch Epoch => _epoch;
 
-    /// <summary>Whether the client was logged in when the cluster last responded.</summary>
-    public bool HasLogin { get; set; }
-
     /// <summary>Whether a new client takes a fork even if it has at most half of the addresses.</summary>
     public bool AcceptsForks { get; init; }
 
     /// <summary>Whether the client chooses anew once its cluster no longer serves.</summary>
     public bool MayChooseAnew => _current is { IsInMemory: true } || IsUnlisted;
-
-    /// <summary>Whether the client is about to choose anew, unless its cluster serves again.</summary>
-    public bool IsInTrialPeriod => Volatile.Read(ref _trialSince) != 0;
 
     /// <summary>Whether the settings have changed to addresses at which the cluster has never responded.</summary>
     public bool IsUnlisted { get; private set; }

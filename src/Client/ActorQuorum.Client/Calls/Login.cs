@@ -40,9 +40,6 @@ internal sealed class Login(string name, string password, TimeProvider time)
     /// <summary>The cached token. Null before the first login, or if the cluster does not use authentication.</summary>
     public string? Token => _issued?.Text;
 
-    /// <summary>Whether the last login has returned a token, even if that token was rejected since.</summary>
-    public bool IsInUse { get; private set; }
-
     /// <summary>The number of successful logins.</summary>
     public long LoginCount => Interlocked.Read(ref _count);
 
@@ -88,7 +85,6 @@ internal sealed class Login(string name, string password, TimeProvider time)
         lock (_gate)
         {
             _issued = new(token, time.GetTimestamp());
-            IsInUse = token is not null;
             Interlocked.Increment(ref _count);
         }
     }

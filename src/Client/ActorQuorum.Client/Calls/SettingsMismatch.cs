@@ -23,7 +23,7 @@ internal sealed class SettingsMismatch
         : $"The configured endpoints lead to cluster {chosen.Fingerprint}, but this client stays with cluster "
             + $"{home.Fingerprint}, which still responds. "
             + "A restarted replica would use the other cluster, so two replicas could hold the same lock. "
-            + "Correct the endpoints, or stop the cluster that should no longer be used.";
+            + "Correct the endpoints, or stop the old cluster and restart the application.";
 
     /// <summary>Calls the listener if the warning has changed. The caller must hold no lock, because a logger can block.</summary>
     public void Report()

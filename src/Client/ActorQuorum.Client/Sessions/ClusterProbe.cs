@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Client.Transport;
-using ActorQuorum.Core.Clusters;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using Grpc.Core;
@@ -18,8 +16,7 @@ namespace ActorQuorum.Client.Sessions;
 /// <list type="number">
 /// <item>Request the member list from every endpoint, and group the responses by cluster.</item>
 /// <item>If the client may choose anew, check whether its cluster still has a quorum.</item>
-/// <item>Pass the results to <see cref="HomeCluster"/>, and repeat quickly during its trial period.</item>
-/// <item>Switch to the successor, unless the client would lose its login there.</item>
+/// <item>Pass the results to <see cref="HomeCluster"/>, and switch if it says so.</item>
 /// </list>
 /// </remarks>
 internal sealed class ClusterProbe(Session session, HomeCluster home)
@@ -29,8 +26,6 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     /// <summary>How long a new client waits for its other addresses, which may lead to a replacement, once most have one cluster.</summary>
     private static readonly TimeSpan s_timeoutAfterMajority = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_timeoutForStreams = TimeSpan.FromSeconds(6);
-    private static readonly TimeSpan s_loginTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan s_trialPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_periodWithForeignCluster = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan s_periodInDoubt = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_period = TimeSpan.FromMinutes(1);
@@ -41,9 +36,6 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     private long _rejectedAt;
     private volatile string _seenClustersText = "";
     private volatile bool _isHomeEverywhere;
-
-    /// <summary>Why the client could not switch to the successor, as a clause for an error message. Otherwise null.</summary>
-    private volatile string? _loginProblem;
 
     /// <summary>
     /// Whether a call must first wait for <see cref="AdmitAsync"/>. That is necessary in two cases. Either no cluster is chosen yet, or the
@@ -101,12 +93,12 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     /// </summary>
     public string OnForeignNode()
     {
-        if (home.Current is { } current) StartIfDue(current.Fingerprint.BootstrapId == 0 ? s_trialPause : s_periodWithForeignCluster);
+        if (home.Current is not null) StartIfDue(s_periodWithForeignCluster);
         return home.Current is { IsBlank: false } cluster
-            ? $"this node belongs to another cluster{_loginProblem}, and the client stays with cluster {cluster.Fingerprint}. "
+            ? $"this node belongs to another cluster, and the client stays with cluster {cluster.Fingerprint}. "
                 + "If that cluster is permanently gone, restart the client"
-            : $"the endpoints do not lead to one cluster, but to {_seenClustersText}. "
-                + "A fork counts only at more than half of the endpoints. List only the endpoints of the cluster that you mean";
+            : $"no cluster can be chosen from {_seenClustersText}: it must have the most endpoints, and a fork more than half of them. "
+                + "List only the endpoints of the cluster that you mean";
     }
 
     public void OnEndpointsChanged()
@@ -169,45 +161,26 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     {
         lock (_gate)
         {
-            if (_running.IsCompleted) _running = Scheduler.Run(() => RunAsync(first, timeout));
+            if (_running.IsCompleted) _running = Scheduler.Run(() => SurveyAsync(first, timeout));
             return _running;
         }
     }
 
-    private async Task RunAsync(SeenCluster? first, TimeSpan timeout)
-    {
-        Activity.Current = null;
-        await SurveyAsync(first, timeout).AnyContext();
-        while (home.IsInTrialPeriod)
-        {
-            await Task.Delay(s_trialPause, Scheduler.Time).AnyContext();
-
-            // A new connection can reach another node behind the same address.
-            foreach (var endpoint in session.Endpoints.Where(endpoint => !endpoint.Link.Channel.IsOpening))
-                endpoint.Link.Channel.Reconnect();
-            await SurveyAsync(first: null, timeout).AnyContext();
-        }
-
-        Volatile.Write(ref _endedAt, Scheduler.Time.GetTimestamp());
-        home.Mismatch.Report();
-    }
-
     private async Task SurveyAsync(SeenCluster? first, TimeSpan timeout)
     {
+        Activity.Current = null;
         var epoch = home.Epoch;
         var endpoints = session.Endpoints;
         var seen = await FindClustersAsync(endpoints, first, timeout).AnyContext();
         var isHomeServing = !home.MayChooseAnew || seen.TrueForAll(cluster => cluster.Fingerprint == home.Current!.Fingerprint)
             || await IsHomeServingAsync(seen, timeout).AnyContext();
+        Volatile.Write(ref _endedAt, Scheduler.Time.GetTimestamp());
         if (epoch.HasEnded) return;
         _seenClustersText = string.Join(" and ", seen);
         _isHomeEverywhere = seen is [var only] && only.Addresses.Length == endpoints.Count;
-        if (home.OnProbed(seen, [.. endpoints.Select(endpoint => endpoint.Address)], isHomeServing) is not { } successor) return;
-        _loginProblem = home.HasLogin
-            ? await TryLogInAsync(endpoints.First(endpoint => endpoint.Address == successor.Addresses[0]), successor.Fingerprint)
-                .AnyContext()
-            : null;
-        if (_loginProblem is null) home.MoveTo(successor, epoch);
+        if (home.OnProbed(seen, [.. endpoints.Select(endpoint => endpoint.Address)], isHomeServing) is { } successor)
+            home.MoveTo(successor, epoch);
+        home.Mismatch.Report();
     }
 
     private async Task<List<SeenCluster>> FindClustersAsync(IReadOnlyList<Endpoint> endpoints, SeenCluster? first, TimeSpan timeout)
@@ -232,29 +205,6 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
         {
             await Task.Delay(s_timeoutAfterMajority, Scheduler.Time).AnyContext();
             return null;
-        }
-    }
-
-    /// <summary>
-    /// Logs in to the successor. Returns null on success, and otherwise the reason as a clause for an error message. A cluster without
-    /// authentication counts as a failure, because the client's own cluster required a login.
-    /// </summary>
-    private static async Task<string?> TryLogInAsync(Endpoint endpoint, ClusterFingerprint cluster)
-    {
-        try
-        {
-            var headers = new Metadata { { ClusterFingerprint.Header, cluster.ToString() } };
-            var request = endpoint.Login?.ReadCredentials() ?? new();
-            await endpoint.CallAsync(
-                (target, options) => target.Calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, options.WithHeaders(headers), request),
-                s_loginTimeout).AnyContext();
-            return null;
-        }
-        catch (Exception e) when (e is CallFailedException or ObjectDisposedException)
-        {
-            return e is CallFailedException { Status.StatusCode: StatusCode.FailedPrecondition }
-                ? ", which needs no login"
-                : ", where the login has failed";
         }
     }
 }

@@ -102,9 +102,8 @@ internal sealed class Session : IEndpointOrder, IDisposable
     }
 
     /// <summary>Records a response from the client's cluster, to a call or on a stream.</summary>
-    public void OnClusterResponse(Endpoint endpoint)
+    public void OnClusterResponse()
     {
-        Home.HasLogin = endpoint.Login is { IsInUse: true };
         _survey.OnResponse();
         _endpoints.Refresh();
     }
@@ -137,7 +136,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
         _lastUsed = endpoint;
         _preferred = Leader ?? endpoint;
         if (needsLeader && Endpoints.Count > 1) _leaderSearch?.OnResponse(endpoint);
-        OnClusterResponse(endpoint);
+        OnClusterResponse();
     }
 
     public void RefreshEndpoints() => _endpoints.Refresh();

@@ -201,7 +201,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
             {
                 if (epoch.HasEnded) return;
                 if (session.Home.IsForeign(call.ResponseStream.Current.Header?.ClusterId)) throw Endpoint.OtherCluster();
-                session.OnClusterResponse(attempt.Endpoint);
+                session.OnClusterResponse();
                 session.Rollbacks.OnResponse(floor, call.ResponseStream.Current.Header?.Revision ?? 0);
                 attempt.OnProgress();
                 lock (buffers.Gate)

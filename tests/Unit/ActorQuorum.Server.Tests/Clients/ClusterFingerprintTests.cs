@@ -92,26 +92,6 @@ public sealed class ClusterFingerprintTests
 
     [Fact]
     [Trait("Length", "medium")]
-    public async Task A_client_with_a_login_follows_a_new_cluster_only_when_that_has_its_user()
-    {
-        await using var served = await ServedNode.StartAsync();
-        await served.AddAliceAsync("own/");
-        var store = served.Connect(";User=alice;Password=a").Store;
-        await store.PutAsync("own/1", "").InTime();
-        await served.ReplaceAsync();
-        await served.ServeAsync();
-
-        var reading = store.GetAsync("own/1");
-        await Eventually.ShouldBeAsync(
-            async () => store.Gateway.Outage?.Message.Contains("which needs no login", StringComparison.Ordinal) == true, "it says why");
-        reading.IsCompleted.ShouldBeFalse();
-        await served.AddAliceAsync("own/");
-
-        (await reading.InTime()).ShouldBeNull();
-    }
-
-    [Fact]
-    [Trait("Length", "medium")]
     public async Task The_settings_and_the_store_of_a_host_follow_a_new_connection_string_together()
     {
         await using var first = await ServedNode.StartAsync();

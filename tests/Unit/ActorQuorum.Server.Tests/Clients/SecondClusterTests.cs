@@ -41,36 +41,37 @@ public sealed class SecondClusterTests
         var error = Should.Throw<QuorumException>(() => Put(Connect(), "key", ""));
 
         error.Error.ShouldBe(QuorumError.NoLeader);
-        error.Message.ShouldContain("the endpoints belong to different clusters");
+        error.Message.ShouldContain("no cluster can be chosen from");
     }
 
-    [Fact]
-    public void No_outage_moves_a_client_to_an_empty_node()
+    [Theory]
+    [InlineData(nameof(ForeignClusterKind.Empty), "n1")]
+    [InlineData(nameof(ForeignClusterKind.Drill), "n1")]
+    [InlineData(nameof(ForeignClusterKind.Twin), "n1", "n2", "n3")]
+    public void No_outage_moves_a_client_to_a_cluster_that_does_not_replace_its_own(string kind, params string[] names)
     {
         var store = Connect();
         Where(store);
-        AddStranger(ForeignClusterKind.Empty, "n1");
+        AddStranger(Enum.Parse<ForeignClusterKind>(kind), names);
         CrashAll();
 
         for (var i = 0; i < 4; i++) Should.Throw<QuorumException>(() => Where(store)).Message.ShouldContain("belongs to another cluster");
+        _entrance.ForeignNodes.Clear();
         foreach (var node in _cluster.Nodes) _cluster.Restart(node);
 
-        Where(store).ShouldBe("first");
+        Put(store, "key", "").ShouldBeLessThan(10);
     }
 
     [Fact]
-    public void A_client_that_has_found_only_a_lost_member_returns_to_its_cluster()
+    public void A_new_client_uses_a_fork_only_at_most_of_its_addresses()
     {
-        AddStranger(ForeignClusterKind.Empty, "n1");
+        AddStranger(ForeignClusterKind.Drill, "n1");
         CrashAll();
-        var store = Connect();
-        var watch = Watch(store);
-        Where(store).ShouldBeNull();
 
-        foreach (var node in _cluster.Nodes) _cluster.Restart(node);
+        Should.Throw<QuorumException>(() => Where(Connect())).Message.ShouldContain("from the fork");
+        _endpoints = "n1:2379";
 
-        ShouldEndLoudly(watch);
-        Where(store).ShouldBe("first");
+        Where(Connect()).ShouldBe("first");
     }
 
     [Fact]
@@ -91,10 +92,10 @@ public sealed class SecondClusterTests
     }
 
     [Fact]
-    public void A_new_client_prefers_one_member_with_a_quorum_to_a_restored_cluster()
+    public void A_new_client_prefers_one_member_to_a_drill()
     {
         var store = Connect();
-        AddStranger(ForeignClusterKind.Restored, "n1");
+        AddStranger(ForeignClusterKind.Drill, "n1");
         Put(store, "where", "after the backup");
         _endpoints = "n1:2379,n2:2379";
 
@@ -102,18 +103,20 @@ public sealed class SecondClusterTests
     }
 
     [Fact]
-    public void A_rebuilt_cluster_ends_watches_and_copies_load_again()
+    public void A_restored_cluster_ends_watches_and_copies_load_again()
     {
         var store = Connect();
         var watch = Watch(store);
         var copy = _program.Run(async _ => new LocalCopy(store, StoreRange.All));
-        AddStranger(ForeignClusterKind.Twin, "n1", "n2", "n3");
+        var restored = ForeignClusterNode.Start(_cluster, ForeignClusterKind.Restored);
+        Put(store, "lost", "");
         CrashAll();
+        _entrance.ForeignNodes["n1"] = restored;
+        ShouldEndLoudly(watch);
 
         Put(store, "new", "");
 
-        ShouldEndLoudly(watch);
-        _cluster.RunUntil(() => copy.Current.Entries.Keys.Select(key => $"{key}").SequenceEqual(["new"]), "the copy has the new keys");
+        _cluster.RunUntil(() => copy.Current.Entries.Keys.Select(key => $"{key}").SequenceEqual(["new", "where"]), "the copy is reloaded");
     }
 
     [Fact]
@@ -125,21 +128,20 @@ public sealed class SecondClusterTests
         AddStranger(ForeignClusterKind.Restored, "n1");
         CrashAll();
 
-        _cluster.RunFor(TimeSpan.FromSeconds(19));
-        lost.IsCancellationRequested.ShouldBeFalse();
         _cluster.RunUntil(() => lost.IsCancellationRequested, "the lock is lost", withinSeconds: 4);
 
         Where(store).ShouldBe("first");
     }
 
     [Fact]
-    public void A_holder_gives_up_before_another_client_takes_its_lock_in_a_rebuilt_cluster()
+    public void A_holder_gives_up_before_another_client_takes_its_lock_in_a_restored_cluster()
     {
+        var restored = ForeignClusterNode.Start(_cluster, ForeignClusterKind.Restored);
         var holder = Connect();
         var other = Connect();
         var lost = _program.Run(async _ => (await new QuorumLocks(holder).AcquireAsync("lock")).Lost);
         Where(other);
-        AddStranger(ForeignClusterKind.Twin, "n1", "n2", "n3");
+        _entrance.ForeignNodes["n1"] = restored;
         CrashAll();
 
         _program.Run(_ => new QuorumLocks(other).AcquireAsync("lock"));

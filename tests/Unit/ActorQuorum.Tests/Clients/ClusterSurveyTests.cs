@@ -120,7 +120,7 @@ public sealed class ClusterSurveyTests
         for (var step = 0; step < 2; step++)
         {
             await PassAsync(1.1);
-            if (onlyWatches) client.Session.OnClusterResponse(old);
+            if (onlyWatches) client.Session.OnClusterResponse();
             else await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         }
 

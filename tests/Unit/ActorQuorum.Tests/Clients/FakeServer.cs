@@ -83,7 +83,7 @@ internal sealed class FakeServer(FakeClusterState cluster, ulong id)
         Header = header,
         Founding = Cluster.Founding,
         FeatureLevel = Cluster.Founding != 0 || Cluster.IsBootstrapping ? Cluster.Level : 0,
-        Lineage = ByteString.CopyFrom(Cluster.Record?.Encode()),
+        Lineage = ByteString.CopyFrom(Cluster.Record?.Encode() ?? []),
         IsInMemory = Cluster.IsInMemory,
     };
 

@@ -44,14 +44,14 @@ public sealed class OfflineNodeStoreTests
         {
             OfflineNodeStore.StoredState stored = node.Read();
             (stored.LastIndex, stored.LastTerm, stored.CommittedIndex, stored.Term).ShouldBe((9, 4, 5, 6));
-            IdentityFile identity = node.MakeSolo(stored, () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
+            IdentityFile identity = node.MakeSolo(stored, () => 0x222, () => 0xA10E_005010, DateTimeOffset.UnixEpoch);
             (identity.ClusterId, identity.Incarnation, identity.ConfiguredClusterId, identity.Era)
-                .ShouldBe((0xA10EUL, 0x222UL, s_configured.ClusterId, 1));
+                .ShouldBe((0xA10E_005010UL, 0x222UL, s_configured.ClusterId, 1));
         }
 
         using LiveStorage storage = Open(disk, out KeyValueStore machine);
         storage.Dispose();
-        storage.ClusterId.ShouldBe(0xA10EUL);
+        storage.ClusterId.ShouldBe(0xA10E_005010UL);
         storage.Incarnation.ShouldBe(0x222UL);
         (storage.Durable.State.Term, storage.Durable.State.Vote, storage.Durable.State.Proven)
             .ShouldBe((6 + TermSkip, MemberId.None, true));
@@ -90,7 +90,7 @@ public sealed class OfflineNodeStoreTests
     {
         SimulatedDisk disk = CreateDisk();
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
-            node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
+            node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E_005010, DateTimeOffset.UnixEpoch);
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.Reset(() => 0x333);
 
@@ -125,7 +125,7 @@ public sealed class OfflineNodeStoreTests
                 foreach (Entry entry in storage.Durable.Entries.Take(9).Where(e => e.Index > snapshotIndex))
                     machine.Apply(entry.Index, entry.Payload);
                 SnapshotFixture.Digest(machine).ShouldBe(SnapshotFixture.Digest(Expected(entries)), $"{steps} steps, {mode}");
-                storage.ClusterId.ShouldBe(isNew && !isReset ? 0xA10EUL : s_configured.ClusterId);
+                storage.ClusterId.ShouldBe(isNew && !isReset ? 0xA10E_005010UL : s_configured.ClusterId);
                 if (!isDone || mode != CrashMode.Tear)
                     continue;
                 before.ShouldBeGreaterThan(20);
@@ -163,10 +163,10 @@ public sealed class OfflineNodeStoreTests
         byte[] command = ProcessFields.Encode("of-the-app", default).ToArray();
         SimulatedDisk disk = CreateDisk(command);
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
-            node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
+            node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E_005010, DateTimeOffset.UnixEpoch);
 
         using LiveStorage storage = Open(disk, out _, processors: "of-the-app");
-        storage.ClusterId.ShouldBe(0xA10EUL);
+        storage.ClusterId.ShouldBe(0xA10E_005010UL);
         storage.Durable.Entries[8].Payload.ToArray().ShouldBe(command);
     }
 
@@ -183,7 +183,7 @@ public sealed class OfflineNodeStoreTests
         }
 
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
-            node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
+            node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E_005010, DateTimeOffset.UnixEpoch);
 
         using LiveStorage solo = Open(disk, out KeyValueStore machine);
         solo.Durable.Base.ShouldBe(new LogBase(3, 4, IsReset: false));
@@ -205,7 +205,7 @@ public sealed class OfflineNodeStoreTests
         {
             OfflineNodeStore.StoredState stored = node.Read();
             (stored.LastIndex, stored.CommittedIndex).ShouldBe((9, 0));
-            node.MakeSolo(stored, () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
+            node.MakeSolo(stored, () => 0x222, () => 0xA10E_005010, DateTimeOffset.UnixEpoch);
         }
 
         using LiveStorage storage = Open(disk, out _);
@@ -220,11 +220,11 @@ public sealed class OfflineNodeStoreTests
         SnapshotFixture.Write(disk, "backup/a.snap", SnapshotFixture.Head(41, term: 3, clusterId: 0xBEEF), Expected(9));
 
         (SnapshotHeader head, IdentityFile identity) = new SnapshotRestore(disk, s_options, () => 0x444).RestoreAlone(
-            disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFE, DateTimeOffset.UnixEpoch);
-        (head.Index, identity.ClusterId).ShouldBe((41, 0xCAFEUL));
+            disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFE_005010, DateTimeOffset.UnixEpoch);
+        (head.Index, identity.ClusterId).ShouldBe((41, 0xCAFE_005010UL));
         using (LiveStorage storage = Open(disk, out KeyValueStore machine))
         {
-            (storage.ClusterId, storage.Durable.Snapshot.Index, storage.Durable.State.Term).ShouldBe((0xCAFEUL, 41, 3 + TermSkip));
+            (storage.ClusterId, storage.Durable.Snapshot.Index, storage.Durable.State.Term).ShouldBe((0xCAFE_005010UL, 41, 3 + TermSkip));
             storage.Durable.Snapshot.Founding.ShouldBe([new Voter(s_configured.Self.Id, 0x444)]);
             storage.Durable.Entries.Select(entry => (entry.Index, entry.Kind))
                 .ShouldBe([(42, EntryKind.Configuration), (43, EntryKind.FeatureLevel), (44, EntryKind.Command)]);
@@ -248,7 +248,7 @@ public sealed class OfflineNodeStoreTests
         SnapshotFixture.Write(disk, "backup/a.snap", SnapshotFixture.Head(41), Expected(9));
 
         Should.Throw<DataDirectoryException>(() => new SnapshotRestore(disk, s_options, () => 0x444).RestoreAlone(
-                disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFE, DateTimeOffset.UnixEpoch))
+                disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFE_005010, DateTimeOffset.UnixEpoch))
             .Message.ShouldContain("is not empty");
         disk.Bytes(leftover).ToArray().ShouldBe([1, 2, 3]);
         disk.List(Home).ShouldNotContain(IdentityFile.Name);
@@ -263,7 +263,7 @@ public sealed class OfflineNodeStoreTests
             if (isReset)
                 node.Reset(() => 0x222);
             else
-                node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
+                node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E_005010, DateTimeOffset.UnixEpoch);
             return true;
         }
         catch (IOException)

@@ -139,6 +139,8 @@ public sealed class RestoredClusterTests
 
         var later = new FreshNumbers(DateTimeOffset.UtcNow.AddMinutes(1));
         revision.ShouldBeInRange(before.SkipFrom(0).Target + 3, later.SkipFrom(0).Target);
+        leader.View.Lineage.Origin.Id.ShouldBe(SnapshotFixture.Head(41).ClusterId);
+        await Eventually.ShouldBeAsync(() => cluster.Nodes.All(node => node.View.Lineage == leader.View.Lineage), "all have one lineage");
         leader.Status.Term.ShouldBeInRange(before.Term.Target + 1, later.Term.Target);
     }
 

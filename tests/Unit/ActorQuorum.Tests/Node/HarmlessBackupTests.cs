@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Clusters;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Node.Backups;
@@ -84,8 +85,10 @@ public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
         _fixture.Node.Problems.Find(ProblemKind.BackupsOfOtherData).ShouldBeNull();
     }
 
-    [SkippableFact]
-    public async Task A_drill_uploads_under_another_name_once_the_original_has_taken_another_backup()
+    [SkippableTheory]
+    [InlineData(true, "-5010 5010")]
+    [InlineData(false, " d1")]
+    public async Task Only_a_drill_uploads_under_another_name(bool isDrill, string suffixAndId)
     {
         Skip.If(OperatingSystem.IsWindows(), "The command is a shell script.");
         var command = Path.Combine(_fixture.Root.FullName, "upload");
@@ -95,15 +98,11 @@ public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
         var folder = new BackupFolder(_fixture.Folder, name, "n1");
         await _fixture.NextBackupAsync(_fixture.Start());
         var original = folder.List().Single();
-        await RestoreAsync(original.Path);
-        _fixture.Time.SetUtcNow(DateTimeOffset.UtcNow.AddMinutes(1));
+        await RestoreAsync(original.Path, isDrill ? ClusterIntent.Fork : null);
 
-        var drill = _fixture.Start(command: command);
-        await _fixture.NextBackupAsync(drill);
-        File.Copy(original.Path, folder.CreateEntry(_fixture.Time.GetUtcNow(), original.Revision, original.Incarnation).Path);
-        await _fixture.NextBackupAsync(drill);
+        await _fixture.NextBackupAsync(_fixture.Start(command: command));
 
-        (await File.ReadAllLinesAsync($"{command}.log")).ShouldBe([$"{name} d1", $"{name}-d1 d1"]);
+        (await File.ReadAllLinesAsync($"{command}.log")).ShouldBe([name + suffixAndId]);
     }
 
     [Fact]
@@ -136,10 +135,10 @@ public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
         return backups;
     }
 
-    private async Task RestoreAsync(string backup)
+    private async Task RestoreAsync(string backup, ClusterIntent? intent = null)
     {
         await _fixture.WipeAsync();
-        new SnapshotRestore(new LocalFileSystem(), _fixture.Options, new Incarnations(TimeProvider.System).Next)
+        new SnapshotRestore(new LocalFileSystem(), _fixture.Options, new Incarnations(TimeProvider.System).Next) { Intent = intent }
             .RestoreAlone(LocalFile.OpenRead(backup), backup, () => 0xd1, DateTimeOffset.UtcNow);
         await _fixture.StartNodeAsync();
     }

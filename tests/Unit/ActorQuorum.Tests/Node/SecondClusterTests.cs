@@ -5,7 +5,6 @@ using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;
 
 namespace ActorQuorum.Tests.Node;
@@ -107,16 +106,6 @@ public sealed class SecondClusterTests : IAsyncLifetime
 
         election.Tell(new FromForeignNode(header, new Heartbeat(0, header.From, self, 9, 1, 0, 1)));
         await ShouldStopAsync(node);
-    }
-
-    [Fact]
-    public async Task A_caller_with_a_rejected_certificate_is_reported_but_stops_nothing()
-    {
-        var node = await StartAloneAsync("n1");
-
-        node.Actors.Host.Election.Tell(new RejectedCaller("10.0.0.2", new(ClusterId: 5, 1, 1, [node.Status.Self.Id])));
-
-        await ShouldOnlyReportAsync(node);
     }
 
     [Fact]

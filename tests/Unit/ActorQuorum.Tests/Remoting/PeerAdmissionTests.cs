@@ -1,6 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Clusters;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
@@ -87,30 +90,31 @@ public sealed class PeerAdmissionTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task A_rejected_caller_from_another_cluster_announces_its_members()
+    public async Task A_probe_gets_the_announcement_only_with_a_certificate_of_the_members_CA()
     {
         await _files.CreateRootAsync("ca");
+        await _files.CreateRootAsync("other");
+        await _files.IssueAsync("n1", "ca", "subjectAltName=IP:127.0.0.1");
         await using var systems = new NodeSystems();
-        var receiver = await StartAsync(1, clusterId: 0xC);
-        var caller = await StartAsync(2, clusterId: 0xD);
-        await receiver.ConnectAsync(await StartAsync(3, clusterId: 0xC));
+        var lineage = ClusterLineage.Of(new(0xA, 1), recorded: null).Derive(ClusterIntent.Fork, 0xC << 24, nowMs: 5);
+        var receiver = new TestMember(
+            systems, 1, change: options => options with { GetAnnouncement = () => new(0xC, 1, 1, [new(1)]) { Lineage = lineage } },
+            host: "127.0.0.1", akka: CreateSettings(_files.GetPath("n1.pem"), _files.GetPath("ca.crt")));
+        var address = HostAndPort.Parse(receiver.Address.Address);
 
-        (await IsAdmittedAsync(systems, caller, receiver)).ShouldBeFalse();
+        (await PeerProbe.AskAsync(address, tls: null)).ShouldBeNull();
+        (await PeerProbe.AskAsync(address, await LoadAsync("other"))).ShouldBeNull();
+        var tls = await LoadAsync("ca");
+        await Eventually.ShouldBeAsync(async () => (await PeerProbe.AskAsync(address, tls))?.Lineage == lineage, "the node replies");
 
-        await Eventually.ShouldBeAsync(
-            () =>
-            {
-                caller.Peers.Send(receiver.Id, Greeting.Instance);
-                return receiver.Messages.Any(message => message is RejectedCaller("127.0.0.2", { ClusterId: 0xD }));
-            },
-            "the node learns of the other cluster");
-
-        async Task<TestMember> StartAsync(ulong id, ulong clusterId)
+        async Task<LoadedTls> LoadAsync(string authority)
         {
-            await _files.IssueAsync($"n{id}", "ca", $"subjectAltName=IP:127.0.0.{id}");
-            return new(
-                systems, id, change: options => options with { GetAnnouncement = () => new(clusterId, 1, 1, [new(1), new(id)]) },
-                host: $"127.0.0.{id}", akka: CreateSettings(_files.GetPath($"n{id}.pem"), _files.GetPath("ca.crt")));
+            await _files.IssueAsync($"by-{authority}", authority, "subjectAltName=IP:127.0.0.9");
+            var settings = CreateSettings(_files.GetPath($"by-{authority}.pem"), _files.GetPath("ca.crt"));
+            var section = Akka.Configuration.ConfigurationFactory.ParseString(settings).WithFallback(AkkaDefaults.Settings)
+                .GetConfig(PeerTls.Section);
+            using var port = new PortTls(PeerTls.ReadSettings(section, "127.0.0.9")!, _ => { }, TimeProvider.System);
+            return port.Loaded;
         }
     }
 

@@ -1,12 +1,14 @@
 using System.Diagnostics;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Clusters;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Remoting.Sockets;
 
-namespace ActorQuorum.Joining;
+namespace ActorQuorum.Node;
 
 /// <summary>
 /// Rejects a recovery or a restore while a cluster that it would replace still has a quorum, because the new cluster would stop that
@@ -19,19 +21,22 @@ internal static class ReplacementGuard
 
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Probes the stored and the configured members.</summary>
+    /// <summary>Probes the stored members, the configured ones, and those that the node found when it joined.</summary>
     /// <param name="options">The node that is to form the new cluster.</param>
     /// <param name="source">The cluster whose data the new one gets.</param>
-    /// <param name="intent">What the operator means.</param>
+    /// <param name="intent">The operator's intent.</param>
     /// <param name="storedAddresses">The peer addresses of the source's members.</param>
     /// <returns>Why the new cluster must not be created, as the start of an error message, or null.</returns>
     public static async Task<string?> FindConflictAsync(
         NodeOptions options, ClusterLineage source, ClusterIntent intent, IEnumerable<string> storedAddresses)
     {
         if (intent == ClusterIntent.Fork) return null;
-        var configured = options.Members.Where(member => member.Name != options.Name).Select(member => member.PeerAddress);
-        var dialled = options.PeerDialAddresses.Where(pair => pair.Key != options.Name).Select(pair => pair.Value);
-        var addresses = storedAddresses.Concat(configured).Concat(dialled)
+        var joined = JoinFile.Read(new LocalFileSystem(), options.DataDirectory)?.Members ?? [];
+        var configured = options.Members.Select(member => (member.Name, member.PeerAddress))
+            .Concat(joined.Select(member => (member.Name, member.PeerAddress)))
+            .Concat(options.PeerDialAddresses.Select(pair => (Name: pair.Key, PeerAddress: pair.Value)))
+            .Where(member => member.Name != options.Name).Select(member => member.PeerAddress);
+        var addresses = storedAddresses.Concat(configured)
             .Select(address => HostAndPort.TryParse(address)?.OrLoopback()).OfType<HostAndPort>().Distinct().ToList();
         var tls = LoadTls(options);
 
