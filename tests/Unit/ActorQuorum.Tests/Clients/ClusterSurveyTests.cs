@@ -104,7 +104,7 @@ public sealed class ClusterSurveyTests
         }
 
         await PassAsync(0.1);
-        (client.Nodes[0].Count(List), client.Session.Home.Current!.Addresses.Length).ShouldBe((checksClusterId ? 3 : 5, 3));
+        (client.Nodes[0].Count(List), client.Session.Home.Current!.Addresses.Length).ShouldBe((3, 3));
         ResponseHeaders.FindClusterId(new LeaseKeepAliveResponse { Header = new() { ClusterId = 7 } }, default).ShouldBe(7ul);
         ResponseHeaders.FindClusterId(client.Cluster.Answer, default).ShouldBeNull();
     });
