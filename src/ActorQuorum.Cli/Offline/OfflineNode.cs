@@ -59,7 +59,7 @@ internal sealed class OfflineNode
 
     public static void PrintKind(bool isFork) => Console.WriteLine(isFork
         ? "The new cluster is a fork: a client uses it only if it has more than half of the client's endpoints. "
-            + "To make it replace the original cluster instead, run `aq recover --replace` on it."
+            + "If it must replace the original cluster, run `aq recover --replace` before you add members, or restore with --replace."
         : "The new cluster is a replacement: clients switch to it, and members of the old cluster stop when they reach it.");
 
     public static void AdviseJoin(NodeOptions options)

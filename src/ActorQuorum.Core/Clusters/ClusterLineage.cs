@@ -27,6 +27,9 @@ internal sealed record ClusterLineage(ClusterFingerprint Cluster, ClusterFingerp
     private const ulong ForkIdSuffix = 0x00_5010;
     private const ulong ForkIdMask = 0xFF_FFFF;
 
+    /// <summary>Whether a command has created the cluster from existing data.</summary>
+    public bool IsRecorded => CreatedAtMs > 0;
+
     /// <summary>
     /// Returns a cluster's lineage. A cluster without a record is its own origin. The record of another cluster is ignored, because a new
     /// member replays the configurations of its cluster's sources too.

@@ -32,8 +32,8 @@ public sealed partial class QuorumNode : ISoloNode
     /// </para>
     /// <para>
     /// The new cluster is a fork, which replaces nothing. The other members continue, and list the node as a member until you remove it.
-    /// Clients that list their addresses stay with them. If they are permanently lost, call <see cref="RecoverAsync(CancellationToken)"/>
-    /// instead.
+    /// Clients that list their addresses stay with them, but take the node out of load balancers first. If the other members are
+    /// permanently lost, call <see cref="RecoverAsync(CancellationToken)"/> instead.
     /// </para>
     /// <para>
     /// A leader first tries to transfer its leadership for up to one second. Until the node has restarted, requests fail with

@@ -286,7 +286,7 @@ internal sealed class ReplicaView(
 
     private void Announce(MembershipAnnouncement membership) => Announcement = membership with
     {
-        Lineage = ClusterLineage.Of(new(clusterId, _core.BootstrapId), _recordedLineage), MayHaveQuorum = !_core.Leader.IsNone,
+        Lineage = ClusterLineage.Of(new(clusterId, _core.BootstrapId), _recordedLineage), HasLeader = !_core.Leader.IsNone,
     };
 
     private void OnPublished()

@@ -138,7 +138,7 @@ internal sealed class SnapshotRestoreCommand
             OfflineNode.PrintKind(isFork);
         }
 
-        OfflineNode.AdviseJoin(options);
+        if (restore.Intent != ClusterIntent.Fork) OfflineNode.AdviseJoin(options);
         if (Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory)) PrintStartCommand(parsed, options);
         return ExitCode.Ok;
     }

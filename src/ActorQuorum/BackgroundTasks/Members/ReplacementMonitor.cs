@@ -29,9 +29,9 @@ internal sealed class ReplacementMonitor(BackgroundTaskContext context) : IBackg
             if (reply.IsCompletedSuccessfully)
                 Check(member.PeerAddress, reply.Result);
 
-        var isGrowingBack = _replica.View.Lineage is { CreatedAtMs: > 0, IsFork: false } && members.Count < _replica.Options.Members.Count;
-        if (!isGrowingBack || context.Now < _nextProbeAt) return;
-        _nextProbeAt = context.Now + PeerProbe.Timeout;
+        var isGrowingBack = _replica.View.Lineage is { IsRecorded: true, IsFork: false } && members.Count < _replica.Options.Members.Count;
+        if (!isGrowingBack || context.Now < _nextProbeAt || _probes.Exists(probe => !probe.Reply.IsCompleted)) return;
+        _nextProbeAt = context.Now + PeerProbe.ConnectTimeout;
         var former = _replica.Options.Members.ExceptBy(members.Select(member => member.Name), member => member.Name);
         _probes = [.. former.Select(member => (member, _replica.Peers.ProbeAsync(member)))];
     }
@@ -41,8 +41,8 @@ internal sealed class ReplacementMonitor(BackgroundTaskContext context) : IBackg
         if (announcement?.Lineage.Replaces(_replica.View.Lineage) != true) return;
         throw new DataDirectoryException(_replica.StayStopped(
             $"{_replica.Name} stops, because cluster {announcement.ClusterId:x16} at {address} has replaced its cluster "
-            + $"{_replica.View.ClusterId:x16} through a recovery or a restore. Its data is intact. To join the new cluster, run `aq reset` "
-            + "and `aq member add`, and start the node with cluster.join (docs/reference/recovery.md).",
-            alternative: "To keep the old cluster instead, stop the new one"));
+            + $"{_replica.View.ClusterId:x16} through a recovery or a restore. Its data is intact. If the new cluster has the right "
+            + "data, run `aq reset` and `aq member add`, and start this node with cluster.join. Otherwise stop the new cluster, and run "
+            + "`aq recover` on the old member with the newest data (docs/operate/recovery.md)."));
     }
 }

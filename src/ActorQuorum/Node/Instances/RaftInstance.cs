@@ -113,6 +113,7 @@ internal sealed partial class RaftInstance
         ProductionEnvironment? environment = null;
         try
         {
+            if (!isRestart) await ReplacementGuard.CheckFirstStartAsync(options, storage.ClusterId, storage.Durable).ConfigureAwait(false);
             var auth = new StartupAuthGuard(storage.ReadNotableEntries());
             ReplicaView? view = null;
             environment = await ProductionEnvironment.StartAsync(

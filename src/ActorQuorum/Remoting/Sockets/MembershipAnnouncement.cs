@@ -18,7 +18,7 @@ internal sealed record MembershipAnnouncement(ulong ClusterId, long Term, long I
 {
     private const int MembersField = 14;
 
-    /// <summary>The field holds one byte for <see cref="MayHaveQuorum"/>, and then the lineage. The previous release omits it.</summary>
+    /// <summary>The field holds one byte for <see cref="HasLeader"/>, and then the lineage. The previous release omits it.</summary>
     private const int LineageField = 15;
 
     /// <summary>The members' field holds 64-bit numbers: the cluster ID, the term and the index, followed by the members' IDs.</summary>
@@ -26,8 +26,8 @@ internal sealed record MembershipAnnouncement(ulong ClusterId, long Term, long I
 
     public ClusterLineage Lineage { get; init; } = ClusterLineage.Of(new(ClusterId, BootstrapId: 0), recorded: null);
 
-    /// <summary>False if the sender has said that it knows no leader.</summary>
-    public bool MayHaveQuorum { get; init; } = true;
+    /// <summary>Whether the sender knows a leader.</summary>
+    public bool HasLeader { get; init; }
 
     /// <summary>Returns null for any other frame.</summary>
     public static MembershipAnnouncement? Read(ReadOnlyMemory<byte> frame)
@@ -43,7 +43,7 @@ internal sealed record MembershipAnnouncement(ulong ClusterId, long Term, long I
             new(At(0), (long)At(1), (long)At(2), [.. Enumerable.Range(HeaderNumbers, count).Select(at => new MemberId(At(at)))]);
         if (!reader.Next() || reader.Tag != WireReader.MakeTag(LineageField, WireType.Length)) return announcement;
         return reader.Bytes(fields).Span is [var hasLeader, .. var encoded] && ClusterLineage.Decode(encoded) is { } lineage
-            ? announcement with { Lineage = lineage, MayHaveQuorum = hasLeader != 0 }
+            ? announcement with { Lineage = lineage, HasLeader = hasLeader != 0 }
             : null;
 
         ulong At(int at) => BinaryPrimitives.ReadUInt64LittleEndian(content.Span[(at * sizeof(ulong))..]);
@@ -52,7 +52,7 @@ internal sealed record MembershipAnnouncement(ulong ClusterId, long Term, long I
     public byte[] ToFrame()
     {
         ulong[] numbers = [ClusterId, (ulong)Term, (ulong)Index, .. Members.Select(member => member.Value)];
-        byte[] lineage = [MayHaveQuorum ? (byte)1 : (byte)0, .. Lineage.Encode()];
+        byte[] lineage = [HasLeader ? (byte)1 : (byte)0, .. Lineage.Encode()];
         var size = numbers.Length * sizeof(ulong);
         var fields = new byte[WireWriter.LengthFieldSize(size) + WireWriter.LengthFieldSize(lineage.Length)];
         var writer = new WireWriter(fields);

@@ -14,25 +14,34 @@ namespace ActorQuorum.Remoting.Sockets;
 /// <remarks>It uses the peer port, because an embedded node may have no client port, and a client port may reject other machines.</remarks>
 internal static class PeerProbe
 {
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Long, because a node that accepts the connection is running, and may only be overloaded.</summary>
+    private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The result for a node that has shown a member's certificate or sent a frame, but no announcement.</summary>
+    public static MembershipAnnouncement Unidentified { get; } = new(ClusterId: 0, Term: 0, Index: 0, []);
 
     public static bool IsRequest(ReadOnlySpan<byte> firstFrame) => firstFrame.SequenceEqual(LinkProgress.Heartbeat.Span);
 
-    /// <summary>Returns null if no node replies in time, or if the certificates do not match.</summary>
+    /// <summary>Returns null if nothing shows that a node runs at the address.</summary>
     public static async Task<MembershipAnnouncement?> AskAsync(HostAndPort address, LoadedTls? tls)
     {
-        using var timeout = new CancellationTokenSource(Timeout);
+        using var timeout = new CancellationTokenSource(ConnectTimeout);
+        MembershipAnnouncement? withoutReply = null;
         try
         {
             var resolved = await address.ResolveAsync(timeout.Token).ConfigureAwait(false);
-            var socket = await PeerSockets.DialAsync(address, resolved, attempt: 0, Timeout, timeout.Token).ConfigureAwait(false);
+            var socket = await PeerSockets.DialAsync(address, resolved, attempt: 0, s_replyTimeout, timeout.Token).ConfigureAwait(false);
+            timeout.CancelAfter(s_replyTimeout);
             await PollingThread.LeaveAsync();
             using var network = new HandshakeStream(socket);
             using var secured = tls is null ? null : new SslStream(network);
             if (secured is not null)
             {
-                await secured.AuthenticateAsClientAsync(PeerTls.CreateClientOptions(tls!, address.Host, static _ => { }), timeout.Token)
-                    .ConfigureAwait(false);
+                var options = PeerTls.CreateClientOptions(
+                    tls!, address.Host, verdict => withoutReply = verdict.Rejection is null ? Unidentified : null);
+                await secured.AuthenticateAsClientAsync(options, timeout.Token).ConfigureAwait(false);
             }
 
             var stream = secured ?? (Stream)network;
@@ -40,12 +49,12 @@ internal static class PeerProbe
             await stream.WriteAsync(FrameBuffer.AddPrefix(LinkProgress.Heartbeat.Span), timeout.Token).ConfigureAwait(false);
             while (!received.HasFirstFrame())
                 if (!await received.FillAsync(timeout.Token).ConfigureAwait(false))
-                    return null;
-            return MembershipAnnouncement.Read(received.FirstFrame);
+                    return withoutReply;
+            return MembershipAnnouncement.Read(received.FirstFrame) ?? Unidentified;
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)
         {
-            return null;
+            return withoutReply;
         }
     }
 }

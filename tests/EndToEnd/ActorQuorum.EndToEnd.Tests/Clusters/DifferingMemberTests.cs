@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.Clusters;
 
-/// <summary>Follows "Members that differ" in docs/operate/recovery.md. The nodes run here, so that the test can damage them.</summary>
+/// <summary>Follows "Members that differ" in docs/operate/corruption.md. The nodes run here, so the test can damage them.</summary>
 public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
 {
     private readonly ScratchFolder _folder = new();

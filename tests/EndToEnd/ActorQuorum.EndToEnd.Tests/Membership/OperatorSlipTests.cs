@@ -91,24 +91,47 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_two_recoveries_only_the_later_one_keeps_running()
+    public async Task A_second_recovery_does_not_start_beside_the_first_but_stops_it_later_if_the_first_was_down()
     {
         foreach (var node in Cluster.Nodes) await node.KillAsync();
         foreach (var node in new[] { N1, N2 }) (await RecoverAsync(node)).Output.ShouldContain("is a replacement");
+        N1.Start();
+        await N1.WriteAsync("key", "first");
+
+        (await CliProcess.RunAsync(N2.Start())).Errors.ShouldContain("has not replaced any cluster yet");
+        (await RecoverAsync(N3)).Errors.ShouldContain("still has a quorum");
+        await N1.KillAsync();
         N2.Start();
-        await N2.WriteAsync("key", "new");
+        await N2.WriteAsync("key", "second");
 
         await ShouldStopAsync(N1.Start());
-
-        (await RecoverAsync(N3)).Errors.ShouldContain("still has a quorum");
-        (await N2.ReadAsync("key")).ShouldBe("new");
     }
 
     [Fact]
-    public async Task Old_members_stop_when_the_recovered_node_appears_and_stay_stopped_until_the_operator_decides()
+    public async Task A_majority_that_returns_before_the_first_start_of_the_recovered_node_is_kept()
     {
         foreach (var node in Cluster.Nodes) await node.KillAsync();
         (await RecoverAsync(N1)).ExitCode.ShouldBe(0);
+        N2.Start();
+        N3.Start();
+        await N2.WriteAsync("key", "new");
+
+        (await CliProcess.RunAsync(N1.Start())).Errors.ShouldContain("has not replaced any cluster yet");
+
+        await CliProcess.SucceedAsync("reset", "-c", N1.ConfigFile, "--yes");
+        StartWithJoin(N1, N2);
+        (await N1.ReadAsync("key")).ShouldBe("new");
+    }
+
+    [Fact]
+    public async Task Old_members_stop_when_the_recovered_node_returns_and_stay_stopped_until_one_of_them_is_recovered()
+    {
+        foreach (var node in Cluster.Nodes) await node.KillAsync();
+        (await RecoverAsync(N1)).ExitCode.ShouldBe(0);
+        N1.Start();
+        await N1.WriteAsync("key", "new");
+        var token = (await N1.StatusAsync())!.Header.Revision;
+        await N1.KillAsync();
         RealNode[] old = [N2, N3];
         foreach (var node in old) node.Start();
         await N2.ReadAsync("key");
@@ -118,9 +141,11 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         foreach (var node in old) await ShouldStopAsync(node.Process!);
         await N1.KillAsync();
         await ShouldStopAsync(N2.Start());
-        foreach (var node in old) File.Delete(Directory.GetFiles(node.DataDirectory, "stopped-*").ShouldHaveSingleItem());
-        foreach (var node in old) node.Start();
+        (await RecoverAsync(N2)).ExitCode.ShouldBe(0);
+        N2.Start();
         (await N2.ReadAsync("key")).ShouldBe("old");
+        (await N2.StatusAsync())!.Header.Revision.ShouldBeGreaterThan(token);
+        await ShouldStopAsync(N1.Start());
     }
 
     [Fact]

@@ -27,6 +27,7 @@ public sealed class AdministrationTests
 
     [Theory]
     [InlineData("/actorquorum.v1.Solo/MakeSolo")]
+    [InlineData("/actorquorum.v1.Solo/Recover")]
     [InlineData("/actorquorum.v1.Solo/Reset")]
     [InlineData("/actorquorum.v1.Debug/Dump")]
     [InlineData("/etcdserverpb.Maintenance/Snapshot")]

@@ -103,7 +103,7 @@ public sealed class PeerAdmissionTests : IDisposable
         var address = HostAndPort.Parse(receiver.Address.Address);
 
         (await PeerProbe.AskAsync(address, tls: null)).ShouldBeNull();
-        (await PeerProbe.AskAsync(address, await LoadAsync("other"))).ShouldBeNull();
+        (await PeerProbe.AskAsync(address, await LoadAsync("other"))).ShouldBe(PeerProbe.Unidentified);
         var tls = await LoadAsync("ca");
         await Eventually.ShouldBeAsync(async () => (await PeerProbe.AskAsync(address, tls))?.Lineage == lineage, "the node replies");
 

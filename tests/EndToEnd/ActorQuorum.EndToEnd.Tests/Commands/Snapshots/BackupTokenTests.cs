@@ -38,7 +38,7 @@ public sealed class BackupTokenTests : IAsyncLifetime
         File.ReadAllBytes(Backup).AsSpan().IndexOf(ReadUsers(own).TokenKey.Span).ShouldBe(-1);
 
         await using var drill = new RealCluster(1);
-        await CliProcess.SucceedAsync("snapshot", "restore", Backup, "-c", drill.Nodes[0].ConfigFile);
+        await CliProcess.SucceedAsync("snapshot", "restore", Backup, "-c", drill.Nodes[0].ConfigFile, "--drill");
         drill.Nodes[0].Start();
         await drill.Nodes[0].WaitForStartupAsync();
         await drill.Nodes[0].Process!.WaitForOutputAsync("has started and is serving reads");

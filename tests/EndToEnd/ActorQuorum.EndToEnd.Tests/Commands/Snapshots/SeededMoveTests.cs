@@ -87,7 +87,7 @@ public sealed class SeededMoveTests
     private static async Task<List<string>> RestoreAsync(string file, Random random)
     {
         await using var restored = new RealCluster(1);
-        await RunAgainAsync(["snapshot", "restore", file, "-c", restored.Nodes[0].ConfigFile], random);
+        await RunAgainAsync(["snapshot", "restore", file, "-c", restored.Nodes[0].ConfigFile, "--drill"], random);
         await restored.StartAsync();
         return await SeededStore.ReadAsync(restored.Endpoints, hasRevisions: true);
     }

@@ -34,7 +34,8 @@ public sealed class SnapshotTests
         var status = await CliProcess.RunAsync("snapshot", "status", file, "-o", "json");
         status.Output.ShouldContain("\"totalKey\":20");
 
-        (await CliProcess.RunAsync("snapshot", "restore", file, "-c", node.ConfigFile)).Errors.ShouldContain("in use by another process");
+        (await CliProcess.RunAsync("snapshot", "restore", file, "-c", node.ConfigFile, "--drill")).Errors
+            .ShouldContain("in use by another process");
         await node.DisposeAsync();
         (await CliProcess.RunAsync("snapshot", "restore", file, "-c", node.ConfigFile)).Errors
             .ShouldContain("is already the data directory of a node");

@@ -2,7 +2,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 
-/// <summary>Follows the steps in docs/operate/recovery.md for using solo and reset on a running node.</summary>
+/// <summary>Follows the steps in docs/reference/recovery.md for using solo and reset on a running node.</summary>
 [Trait("Row", "CO-4")]
 [Trait("Row", "CO-5")]
 public sealed class SoloTests
@@ -28,7 +28,7 @@ public sealed class SoloTests
         (await CliProcess.RunAsync("reset", "-c", node.ConfigFile, "--yes")).ShouldSatisfyAllConditions(
             refused => refused.ExitCode.ShouldBe(1),
             refused => refused.Errors.ShouldContain($"shares its cluster with other members ({others[0].Name}, {others[1].Name})"));
-        (await CliProcess.RunAsync("recover", "-c", node.ConfigFile, "--yes")).Errors.ShouldContain("in use by another process");
+        (await CliProcess.RunAsync("recover", "-c", node.ConfigFile, "--yes")).Errors.ShouldContain("still has a quorum");
 
         var soloResult = await CliProcess.RunAsync("solo", "-c", node.ConfigFile, "--yes");
         soloResult.ExitCode.ShouldBe(0, $"{soloResult}\n{cluster.Describe()}");
