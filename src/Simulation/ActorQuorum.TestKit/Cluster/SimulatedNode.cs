@@ -207,7 +207,7 @@ public sealed partial class SimulatedNode
 
     internal string LogDirectory => DataDirectory.GetLogDirectory(_options.DataDirectory, _era);
 
-    internal SimulatedDisk Disk { get; private set; }
+    internal SimulatedDisk Disk { get; set; }
 
     /// <summary>
     /// The simulator's own record of what was written to the log, against which the invariants check the node. It survives a crash, but not
@@ -284,15 +284,16 @@ public sealed partial class SimulatedNode
             // Verifies that the log can still be recovered each time old segments are deleted.
             CheckTrim = trim => TrimmedLogRecovers.Check(this, storage.ClusterId, trim),
         };
+        var stored = NodeIdentityResolver.FromStorage(Identity, storage);
         var peers = new SimulatedPeers(
-            _network, Id, Identity.Members.Select(member => member.Id).Where(id => id != Id), message => _invariants.Sent(this, message),
+            _network, Id, stored.Members.Select(member => member.Id).Where(id => id != Id), message => _invariants.Sent(this, message),
             () => Actors?.View.MayNotKnowItsLeader == true);
         var previousLog = RecordedLog;
         (_process, _storage, _store, RecordedLog) = (process, storage, store, log);
         (Release, HighestReleaseLevel) = (InstalledRelease, Math.Max(HighestReleaseLevel, InstalledRelease.SupportedLevel));
         if (previousLog is not null && IsDurable) _invariants.Recovered(this, previousLog, storage.Durable);
         _invariants.Started(this, storage.Durable);
-        var replica = new Replica(_options, Identity, storage, store, peers, _ => _logger)
+        var replica = new Replica(_options, stored, storage, store, peers, _ => _logger)
         {
             Seed = _simulation.Random.Next(),
             Log = log,
