@@ -42,7 +42,8 @@ internal static class ReplacementGuard
         // A sole member votes for itself as soon as it starts. The members of a seed must bootstrap before they can vote.
         var membership = stored.LatestMembership();
         var isFirstStart = stored.Snapshot.IsSeed ? !stored.State.Proven : membership.Members.Length == 1 && stored.State.Vote.IsNone;
-        if (!isFirstStart || ClusterLineage.Of(new(clusterId, 0), membership.Lineage) is not { IsRecorded: true, IsFork: false } own) return;
+        var own = ClusterLineage.Of(new(clusterId, BootstrapId: 0), membership.Lineage);
+        if (!isFirstStart || !own.IsRecorded || own.IsFork) return;
         if (await ProbeAsync(options, [], IsRival).ConfigureAwait(false) is not { } conflict) return;
         throw new DataDirectoryException(
             $"{options.Name} was recovered or restored, but has not replaced any cluster yet. {conflict} To keep that cluster, run "

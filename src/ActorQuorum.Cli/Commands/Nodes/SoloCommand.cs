@@ -53,9 +53,9 @@ internal sealed class SoloCommand
     }
 
     private static string GetWarning(string name, ClusterIntent intent, long lastIndex, long lastTerm) => intent == ClusterIntent.Fork
-        ? $"{name} will leave its cluster permanently. It continues alone with its log entries up to {lastIndex}, beside the other members. "
-            + "Take it out of load balancers and the endpoints of etcd's clients first. If the other members are permanently lost, use "
-            + "`aq recover` instead."
+        ? $"{name} will leave its cluster permanently. It continues alone with its log entries up to {lastIndex}, beside the other "
+            + "members. Take it out of load balancers and the endpoints of etcd's clients first. If the other members are permanently "
+            + "lost, use `aq recover` instead."
         : $"""
             WARNING. This creates a new cluster from the data on {name} alone. Continue only if a majority of the members is
             permanently lost. Run this command on each surviving node and answer no. Choose the node whose last entry has the

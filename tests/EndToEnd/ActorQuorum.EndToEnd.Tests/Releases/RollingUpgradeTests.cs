@@ -34,6 +34,23 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
 
     [Fact]
     [Trait("Length", "medium")]
+    public async Task The_last_release_is_upgraded_by_a_recovery_only_when_its_members_are_stopped()
+    {
+        var (old, survivor) = (await Release.Last.BuildAsync(), Cluster.Nodes[0]);
+        foreach (var node in Cluster.Nodes) node.Library = old;
+        await Cluster.StartAsync();
+        await survivor.WriteAsync("key", "old");
+        await survivor.KillAsync();
+        string[] recover = ["recover", "-c", survivor.ConfigFile, "--yes"];
+
+        (await CliProcess.RunAsync(recover)).Errors.ShouldContain("may still have a quorum");
+        foreach (var node in Cluster.Nodes.Skip(1)) await node.KillAsync();
+
+        (await CliProcess.SucceedAsync(recover)).Output.ShouldContain("is a replacement");
+    }
+
+    [Fact]
+    [Trait("Length", "medium")]
     public async Task The_last_release_is_upgraded_under_writes_events_a_lock_and_a_watch()
     {
         var old = await Release.Last.BuildAsync();

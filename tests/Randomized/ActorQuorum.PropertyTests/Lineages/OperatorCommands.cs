@@ -73,7 +73,7 @@ internal sealed class OperatorCommands(Datacenter datacenter)
             var rivals = datacenter.Machines.Where(other => names.Contains(other.Name) && machine.Reaches(other))
                 .Select(other => other.View?.Announcement)
                 .Where(reply => reply is not null && source.IsSuccessorBlockedBy(intent, reply.Lineage)).ToList();
-            if (rivals.Exists(rival => rival!.MayHaveQuorum)) return true;
+            if (rivals.Exists(rival => rival!.HasLeader)) return true;
             if (rivals.Count == 0 || datacenter.Now > deadline) return false;
             datacenter.Host.RunFor(s_probePause);
         }

@@ -10,8 +10,11 @@ internal sealed record Backup(byte[] Bytes, IntendedCluster Cluster);
 /// <summary>Runs single commands, logs them, and records for the oracle what each one was meant to do.</summary>
 internal sealed class OperatorConsole(Datacenter datacenter, SplitBrainOracle oracle)
 {
-    /// <summary>The time between two commands, which also gives the members of one restore different creation times.</summary>
-    private static readonly TimeSpan s_typingTime = TimeSpan.FromMilliseconds(100);
+    /// <summary>
+    /// The time before each command. Revisions are certain to rise only if two jumps are a second apart, because a jump after a move is
+    /// rounded up by as much as 0.66 s of the revision clock.
+    /// </summary>
+    private static readonly TimeSpan s_typingTime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_requestTimeout = TimeSpan.FromSeconds(5);
 
     private readonly OperatorCommands _commands = new(datacenter);
