@@ -67,7 +67,7 @@ internal sealed class OperatorCommands(Datacenter datacenter)
     {
         var options = machine.Directory.Options;
         var names = stored.Members.Select(member => member.Contact.Name).Union(options.Members.Select(member => member.Name)).ToList();
-        var deadline = datacenter.Now + PeerProbe.Timeout + (2 * options.Election.Timeout);
+        var deadline = datacenter.Now + PeerProbe.ConnectTimeout + (2 * options.Election.Timeout);
         while (true)
         {
             var rivals = datacenter.Machines.Where(other => names.Contains(other.Name) && machine.Reaches(other))
