@@ -11,10 +11,10 @@ internal sealed record Backup(byte[] Bytes, IntendedCluster Cluster);
 internal sealed class OperatorConsole(Datacenter datacenter, SplitBrainOracle oracle)
 {
     /// <summary>
-    /// The time before each command. Revisions are certain to rise only if two jumps are a second apart, because a jump after a move is
-    /// rounded up by as much as 0.66 s of the revision clock.
+    /// The time before each command, and before copies are started. The manual asks for two seconds between two jumps of the revision.
     /// </summary>
-    private static readonly TimeSpan s_typingTime = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan TypingTime = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan s_requestTimeout = TimeSpan.FromSeconds(5);
 
     private readonly OperatorCommands _commands = new(datacenter);
@@ -46,6 +46,7 @@ internal sealed class OperatorConsole(Datacenter datacenter, SplitBrainOracle or
     /// <summary>Replaces the directories of these machines with their file backups, and starts the nodes.</summary>
     public void RestoreFiles(Machine[] machines)
     {
+        datacenter.Host.RunFor(TypingTime);
         foreach (var machine in machines)
         {
             machine.Mount(FileBackups[machine].Copy(datacenter.NextSeed()));
@@ -59,7 +60,7 @@ internal sealed class OperatorConsole(Datacenter datacenter, SplitBrainOracle or
     public IntendedCluster? MakeSolo(Machine machine, Purpose purpose)
     {
         machine.TurnOff();
-        datacenter.Host.RunFor(s_typingTime);
+        datacenter.Host.RunFor(TypingTime);
         var source = machine.Directory.Cluster!;
         var command = purpose == Purpose.Fork ? "solo" : $"recover{GetOption(purpose)}";
         var created = Record($"{command} on {machine} of {source}", _commands.TryMakeSolo(machine, purpose), machine, source, purpose);
@@ -77,7 +78,7 @@ internal sealed class OperatorConsole(Datacenter datacenter, SplitBrainOracle or
         foreach (var machine in machines) machine.Wipe(configuration);
         var isAccepted = Array.TrueForAll(machines, machine =>
         {
-            datacenter.Host.RunFor(s_typingTime);
+            datacenter.Host.RunFor(TypingTime);
             return _commands.TryRestore(machine, backup.Bytes, purpose, isAllMembers: machines.Length > 1);
         });
         var option = configuration?.ClusterName == Datacenter.DrillClusterName ? " under another cluster.id" : GetOption(purpose);

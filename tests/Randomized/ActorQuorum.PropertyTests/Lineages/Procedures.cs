@@ -107,6 +107,7 @@ internal sealed class Procedures(Datacenter datacenter, OperatorConsole console,
         if (!IsAtFullStrength) return;
         foreach (var machine in _machines) machine.TurnOff();
         foreach (var machine in _machines) machine.Mount(machine.Directory.Copy(datacenter.NextSeed()));
+        datacenter.Host.RunFor(OperatorConsole.TypingTime);
         foreach (var machine in _machines) machine.TurnOn();
         service.RequireService(_machines[0]);
     }
