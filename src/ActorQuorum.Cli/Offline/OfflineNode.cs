@@ -5,7 +5,7 @@ using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
-using ActorQuorum.Node;
+using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Clusters;
 using ActorQuorum.DataDirectories.Offline;
-using ActorQuorum.Node;
+using ActorQuorum.Node.Instances;
 using ActorQuorum.Requests;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.StateMachine.Processors;

@@ -3,7 +3,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Clusters;
-using ActorQuorum.Node;
+using ActorQuorum.Node.Instances;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 

@@ -50,7 +50,7 @@ internal sealed class Endpoint : IDisposable
             ?? new HttpChannel(_dialer, tokens, maxResponseBytes, clusterHeader);
         Link = new(_openChannel());
         Health = new(this);
-        SmallCalls = new(Calls);
+        SmallCalls = new(Calls, clusterHeader.Invoke);
     }
 
     public Uri Url => _dialer.Url;

@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Client.Sessions;
 
@@ -68,6 +69,9 @@ internal readonly record struct CallRules(RetryMode RetryMode, Deadline Deadline
 
     /// <summary>The endpoint for the first attempt, which skips the probe and may already have begun, or null.</summary>
     public Endpoint? First { get; init; }
+
+    /// <summary>The epoch in which the first attempt began, or null if it has not begun.</summary>
+    public ClusterEpoch? FirstEpoch { get; init; }
 
     public static CallRules Read(TimeSpan timeout, Supervision supervision = Supervision.None) =>
         new(RetryMode.Idempotent, Deadline.After(timeout), supervision);

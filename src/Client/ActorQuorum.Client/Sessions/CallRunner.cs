@@ -35,6 +35,7 @@ internal sealed class CallRunner(Session session)
     public async Task<ByteString> CallAsync(RawCall call, CallRules rules, CancellationToken cancellationToken)
     {
         var isWrite = rules.RetryMode == RetryMode.Deduplicated;
+        var epoch = session.Home.Epoch;
 
         // The fast path needs a recently responsive endpoint with an open stream. A write also needs an open write session for its sequence
         // number, and must have no idempotency key.
@@ -52,7 +53,7 @@ internal sealed class CallRunner(Session session)
                 return response;
             }
 
-            rules = rules with { First = target };
+            rules = rules with { First = target, FirstEpoch = epoch };
         }
 
         var start = CreateAttemptStarter(call, startedCall);
@@ -72,7 +73,7 @@ internal sealed class CallRunner(Session session)
         Func<StreamAttempt, Task<T>> serve, CallRules rules, TimeProvider clock, CancellationToken cancellationToken)
     {
         var failover = new Failover(rules, session, clock);
-        return RunAsync(failover, AttemptStreamAsync, renumber: null, cancellationToken);
+        return RunAsync(failover, session.Home.Epoch, AttemptStreamAsync, renumber: null, cancellationToken);
 
         async Task<T> AttemptStreamAsync(Endpoint endpoint)
         {
@@ -136,7 +137,7 @@ internal sealed class CallRunner(Session session)
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, Func<Task>? renumber, CancellationToken cancellationToken)
     {
         var failover = new Failover(rules with { First = rules.First ?? session.Responsive }, session, Scheduler.Time);
-        return RunAsync(failover, Attempt, renumber, cancellationToken);
+        return RunAsync(failover, rules.FirstEpoch ?? session.Home.Epoch, Attempt, renumber, cancellationToken);
 
         Task<T> Attempt(Endpoint endpoint)
         {
@@ -147,17 +148,12 @@ internal sealed class CallRunner(Session session)
     }
 
     private async Task<T> RunAsync<T>(
-        Failover failover, Func<Endpoint, Task<T>> attempt, Func<Task>? renumber, CancellationToken cancellationToken)
+        Failover failover, ClusterEpoch epoch, Func<Endpoint, Task<T>> attempt, Func<Task>? renumber, CancellationToken cancellationToken)
     {
-        var epoch = session.Home.Epoch;
         try
         {
             while (true)
             {
-                // The epoch ends when the client's cluster (its "home") is replaced or rolled back. If an earlier attempt of a write may
-                // have taken effect (InDoubtFailure), do not retry it in a new epoch, where it could not be deduplicated.
-                if (failover.InDoubtFailure is null) epoch = session.Home.Epoch;
-                else if (epoch.HasEnded) throw failover.InDoubtFailure;
                 session.RefreshEndpoints();
                 switch (failover.Next())
                 {
@@ -186,6 +182,11 @@ internal sealed class CallRunner(Session session)
                         if (failure.Failure == CallFailure.NoQuorum) session.Outage = failure;
                         throw failure;
                 }
+
+                // The epoch ends when the client's cluster (its "home") is replaced or rolled back. If an earlier attempt of a write may
+                // have taken effect (InDoubtFailure), do not retry it in a new epoch, where it could not be deduplicated.
+                if (failover.InDoubtFailure is null) epoch = session.Home.Epoch;
+                else if (epoch.HasEnded) throw failover.InDoubtFailure;
             }
         }
         catch (ObjectDisposedException) when (failover.InDoubtFailure is { } inDoubt)

@@ -64,6 +64,9 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     private volatile bool _isClosing;
     private bool _cannotSend;
 
+    /// <summary>The client's cluster when the stream was opened, as the request header names it, or null.</summary>
+    public string? ClusterHeader { get; init; }
+
     public bool IsReady => _isReady;
 
     public bool IsClosing => _isClosing;

@@ -14,7 +14,7 @@ internal readonly record struct RawCall(CommandKind Kind, Method<ByteString, Byt
 /// Chooses how an endpoint's small reads and writes are sent. They start as unary gRPC calls. When calls overlap, this class opens a
 /// <see cref="CallStream"/>, which batches the first attempts of later calls at a lower cost. Retries and declined calls remain unary.
 /// </summary>
-internal sealed class SmallCallSender(CallInvoker calls)
+internal sealed class SmallCallSender(CallInvoker calls, Func<string?> getClusterHeader)
 {
     /// <summary>
     /// After the node has declined a read because its response was too large for the stream, this many similar reads bypass the stream.
@@ -37,7 +37,13 @@ internal sealed class SmallCallSender(CallInvoker calls)
     private int _getsToSkip;
     private int _rangesToSkip;
 
-    public bool HasStream => Volatile.Read(ref _stream) is { IsReady: true, IsClosing: false };
+    public bool HasStream => CurrentStream is { IsReady: true, IsClosing: false };
+
+    /// <summary>
+    /// A node checks the cluster header only when a stream opens. So a stream from before a switch gets no more calls, and ends as idle.
+    /// </summary>
+    private CallStream? CurrentStream =>
+        Volatile.Read(ref _stream) is { } stream && stream.ClusterHeader == getClusterHeader() ? stream : null;
 
     /// <summary>
     /// Starts a call on the stream, or returns null if it must be sent as a unary call. <paramref name="number"/> is a write's encoded
@@ -45,7 +51,7 @@ internal sealed class SmallCallSender(CallInvoker calls)
     /// </summary>
     public PendingCall? TryStream(in RawCall call, byte[]? number, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (Volatile.Read(ref _stream) is not { } stream || !CanStream(call)) return null;
+        if (CurrentStream is not { } stream || !CanStream(call)) return null;
         if (call.Kind == CommandKind.Range && SkipsRead(call.Request)) return null;
         var encoded = number is null ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(number);
         return stream.TryStart(call.Kind, call.Request, encoded, timeout, cancellationToken);
@@ -132,7 +138,7 @@ internal sealed class SmallCallSender(CallInvoker calls)
         var current = Volatile.Read(ref _stream);
         var rejectedAt = Volatile.Read(ref _rejectedAt);
         if (current is { IsClosing: false } || (rejectedAt != 0 && Scheduler.Time.GetElapsedTime(rejectedAt) < s_reopenDelay)) return;
-        var stream = new CallStream(s_maxIdleTime);
+        var stream = new CallStream(s_maxIdleTime) { ClusterHeader = getClusterHeader() };
         if (Interlocked.CompareExchange(ref _stream, stream, current) != current) return;
 
         // Detach, so that the stream belongs to no caller's trace.

@@ -159,11 +159,14 @@ internal sealed class Procedures(Datacenter datacenter, OperatorConsole console,
             && core.Membership.GetIncarnation(machine.Node.Id) == machine.Node.Incarnation);
     }
 
-    /// <summary>Returns the leader of production if its log is committed, and a quorum of its voters runs within its reach.</summary>
+    /// <summary>
+    /// Returns the leader of production if its log is committed, and a quorum of its voters runs within its reach. Copies that have not
+    /// caught up do not count, because a majority that has lost entries needs a recovery.
+    /// </summary>
     private Machine? FindSteadyLeader() => datacenter.FindLeader(datacenter.Production) is { Node.Core: var core } leader
         && IsSettled(leader, [leader]) && core.CommitIndex == core.Log.LastIndex
-        && core.Membership.IsQuorum(id =>
-            _machines.Any(other => other.Node?.Id == id && leader.Reaches(other) && IsSettled(leader, [other])))
+        && core.Membership.IsQuorum(id => _machines.Any(other =>
+            other.Node is { HasCopiedFiles: false } node && node.Id == id && leader.Reaches(other) && IsSettled(leader, [other])))
             ? leader
             : null;
 

@@ -9,7 +9,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Remoting.Sockets;
 
-namespace ActorQuorum.Node;
+namespace ActorQuorum.Node.Instances;
 
 /// <summary>
 /// Rejects a recovery or a restore while a cluster that it would replace still has a quorum, because the new cluster would stop that
