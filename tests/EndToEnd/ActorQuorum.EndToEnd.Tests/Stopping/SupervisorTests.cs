@@ -77,9 +77,10 @@ public sealed class SupervisorTests
         }
     }
 
+    /// <summary>Returns the first line. Warnings can follow it, such as those about a slow disk or members that stay unreachable.</summary>
     private static async Task<(int ExitCode, string Output)> HealthAsync(RealNode node, params string[] options)
     {
         var health = await CliProcess.RunAsync(["health", "--endpoints", node.ClientAddress, "--timeout", "60s", .. options]);
-        return (health.ExitCode, health.Output);
+        return (health.ExitCode, health.Output.Split('\n')[0]);
     }
 }
