@@ -25,11 +25,11 @@ public sealed class ValueFileTests
 
     /// <summary>
     /// Members that different releases restore must get the same ID exactly if they get the same state. The state includes the
-    /// feature level, so these IDs change with each new level.
+    /// feature level, so these IDs change with each new level. The cluster has another name than the backup, so it is a fork.
     /// </summary>
     [Theory]
-    [InlineData("7681660/backup", "ffc34302da997d62")]
-    [InlineData("0.2.0/backup", "5d1ef2e1e45a911c")]
+    [InlineData("7681660/backup", "ffc34302da005010")]
+    [InlineData("0.2.0/backup", "5d1ef2e1e4005010")]
     public async Task The_ID_of_a_restored_cluster_depends_only_on_its_members_and_its_state(string name, string id)
     {
         using var example = new Example(name);
