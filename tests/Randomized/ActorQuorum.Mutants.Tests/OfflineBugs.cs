@@ -16,7 +16,7 @@ public sealed class OfflineBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("Solo", "solo keeps its term",
             new Edit(Solo, "current.LastTerm) + 1, minTerm);", "current.LastTerm), 0 * minTerm);")),
         Bug("Solo", "solo keeps its cluster id",
-            new Edit(Store, "ClusterId = DataDirectory.NextNonZero(newClusterId),", "ClusterId = Identity.ClusterId,")),
+            new Edit(Store, "ClusterId = lineage.Cluster.Id,", "ClusterId = Identity.ClusterId,")),
         Bug("Solo", "solo keeps the members",
             new Edit(Solo,
                 "[.. current.Entries, new Entry(index, term, EntryKind.Configuration, membership.Encode())]",
