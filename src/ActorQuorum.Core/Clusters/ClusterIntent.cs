@@ -9,6 +9,6 @@ internal enum ClusterIntent
     /// <summary>The new cluster runs beside its source, as after <c>aq solo</c> or in a restore drill.</summary>
     Fork,
 
-    /// <summary>Like <see cref="Recover"/>, but the new cluster is no fork, and also replaces the cluster that a fork left.</summary>
+    /// <summary>Like <see cref="Recover"/>, but the new cluster is not a fork, and also replaces the cluster that a fork left.</summary>
     Replace,
 }

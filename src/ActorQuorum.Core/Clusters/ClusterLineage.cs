@@ -88,6 +88,6 @@ internal sealed record ClusterLineage(ClusterFingerprint Cluster, ClusterFingerp
     public bool IsSuccessorBlockedBy(ClusterIntent intent, ClusterLineage other) => intent != ClusterIntent.Fork
         && ((this with { IsFork = YieldsFork(intent) }).CompetesWith(other) || (!YieldsFork(intent) && other.Cluster.Id == Origin.Id));
 
-    /// <summary>A fork is replaced only from its own data, and any other cluster by one that is no fork.</summary>
+    /// <summary>A fork is replaced only from its own data, and any other cluster by one that is not a fork.</summary>
     private bool CompetesWith(ClusterLineage other) => Origin.Matches(other.Origin) && (other.IsFork ? Branch == other.Branch : !IsFork);
 }

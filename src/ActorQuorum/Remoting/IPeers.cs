@@ -37,7 +37,7 @@ internal interface IPeers
 
     PeerConnection GetConnectionStatus(MemberId member);
 
-    /// <summary>Asks a node that is no member for its announcement. The result is null if the node does not reply.</summary>
+    /// <summary>Asks a node that is not a member for its announcement. The result is null if the node does not reply.</summary>
     Task<MembershipAnnouncement?> ProbeAsync(MemberContact node) => Task.FromResult<MembershipAnnouncement?>(null);
 
     /// <summary>Returns the address at which a member is dialled, or null if it is not known.</summary>

@@ -13,7 +13,7 @@ namespace ActorQuorum.Node.Backups;
 /// </param>
 internal sealed record BackupOrigin(ulong ClusterId, ulong BootstrapId)
 {
-    /// <summary>Reads the origin from a header, in which <c>Founding</c> lists the initial members.</summary>
+    /// <summary>Reads the origin from a header's cluster ID and initial members.</summary>
     public static BackupOrigin Of(SnapshotHeader header) =>
         new(header.ClusterId, header.Metadata.Founding.Select(initialMember => initialMember.Incarnation).DefaultIfEmpty().Max());
 

@@ -40,7 +40,7 @@ internal sealed class SmallCallSender(CallInvoker calls, Func<string?> getCluste
     public bool HasStream => CurrentStream is { IsReady: true, IsClosing: false };
 
     /// <summary>
-    /// A node checks the cluster header only when a stream opens. So a stream from before a switch gets no more calls, and ends as idle.
+    /// Null if the client has switched clusters since the stream was opened, because a node checks the cluster header only then.
     /// </summary>
     private CallStream? CurrentStream =>
         Volatile.Read(ref _stream) is { } stream && stream.ClusterHeader == getClusterHeader() ? stream : null;

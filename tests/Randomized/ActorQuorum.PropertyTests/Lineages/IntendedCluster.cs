@@ -1,6 +1,6 @@
 namespace ActorQuorum.PropertyTests.Lineages;
 
-/// <summary>What the operator means by a command that creates a cluster from existing data.</summary>
+/// <summary>The operator's intent for a command that creates a cluster from existing data.</summary>
 internal enum Purpose
 {
     /// <summary><c>aq solo</c> or a drill.</summary>

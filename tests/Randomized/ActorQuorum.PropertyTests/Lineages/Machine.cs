@@ -44,7 +44,7 @@ internal sealed class Machine(Datacenter datacenter, int number, NodeOptions opt
     /// <summary>The node's current process, or null.</summary>
     public SimulatedNode? Node { get; private set; }
 
-    /// <summary>What the running node has published, or null.</summary>
+    /// <summary>The state that the running node has published, or null.</summary>
     public ReplicaView? View => Node is { IsRunning: true } ? Node.Actors!.View : null;
 
     /// <summary>The cluster for which a node responds at this address, or null if the node is down or has no data yet.</summary>

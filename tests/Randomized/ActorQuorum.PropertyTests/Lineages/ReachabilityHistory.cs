@@ -1,6 +1,6 @@
 namespace ActorQuorum.PropertyTests.Lineages;
 
-/// <summary>What responds at one address.</summary>
+/// <summary>The node that responds at one address.</summary>
 /// <param name="Cluster">The node's cluster, or null if the node is down or has no data yet.</param>
 /// <param name="IsVoting">Whether the node can vote, which proves that it has its cluster's configuration.</param>
 /// <param name="Side">The machine's side of the partition, or null.</param>
