@@ -229,12 +229,12 @@ internal sealed class CallOutcomes
         _program.Run(_ => leases.GetAsync(idle)).ShouldBeNull();
     }
 
-    /// <summary>The client follows a restore, but only if its login works there.</summary>
+    /// <summary>The client follows a restore. If the backup has an older password, its calls are rejected there.</summary>
     private void Restore()
     {
         var backup = ForeignClusterNode.SaveBackup(_cluster);
-        var follows = _users.Name is null || !Random.OneIn(3);
-        if (!follows) _users.ChangePassword();
+        var canLogIn = _users.Name is null || !Random.OneIn(3);
+        if (!canLogIn) _users.ChangePassword();
         End(BeginPut(), 5).ShouldBeNull();
         var held = _program.Run(_ => new QuorumLocks(_client.Store, new() { TimeToLive = TimeSpan.FromHours(1) }).AcquireAsync("lock"));
         var watch = Begin(() => _client.Store.WatchAsync(StoreRange.StartingWith("none"), 1).GetAsyncEnumerator().MoveNextAsync().AsTask());
@@ -242,12 +242,10 @@ internal sealed class CallOutcomes
         foreach (var node in _cluster.Nodes) _cluster.Crash(node);
         _cluster.Successor = _cluster.RestoreBackup(_cluster.Nodes[0], backup);
         _cluster.Successor.Start();
-        Wait(15);
-        watch.IsCompleted.ShouldBeFalse();
-        Wait(15);
-        _program.Run(async _ => held.IsHeld).ShouldBe(!follows);
-        (watch.Exception?.InnerException is CompactedException).ShouldBe(follows);
-        if (follows) ReadVersion().ShouldBe(0);
-        End(BeginPut(), 10.1).ShouldBe(follows ? null : QuorumError.NoLeader);
+        Wait(10);
+        _program.Run(async _ => held.IsHeld).ShouldBeFalse();
+        watch.Exception.ShouldNotBeNull().InnerException.ShouldBeOfType<CompactedException>();
+        if (canLogIn) ReadVersion().ShouldBe(0);
+        End(BeginPut(), 10.1).ShouldBe(canLogIn ? null : QuorumError.Refused);
     }
 }

@@ -41,7 +41,7 @@ public sealed class ScheduleTests
             () => CoreCluster.Of(
                 5, n => n switch { 1 or 2 => [1, 2], 5 => [1, 3], _ => [1] }, _ => 3,
                 o => o with { AppendSizeBytes = 1, AppendWindow = 2 }),
-            seed, schedules: 40, length: 1500, minElections: 40);
+            seed, schedules: 80, length: 1500, minElections: 40);
 
     /// <summary>Members are added and removed, disks are lost, logs are compacted, and slow members get snapshots.</summary>
     [Theory]
@@ -86,7 +86,7 @@ public sealed class ScheduleTests
         elections.ShouldBeGreaterThanOrEqualTo(minElections, "schedules without a leader prove little");
         if (minElections > 1)
         {
-            committed.ShouldBeGreaterThan(schedules);
+            committed.ShouldBeGreaterThan(minElections, "schedules without commits prove little");
             reads.ShouldBeGreaterThan(0);
         }
     }

@@ -160,13 +160,12 @@ public sealed class CertificateProblemTests : IDisposable
         using var member = second.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
         if (seed % 2 == 0) _peerHost = null;
         Open();
-        var isRevoked = false;
+        var revokedAt = random.Next(10, 30);
         for (var step = 0; step < 40; step++)
         {
-            var signer = step == 0 ? _authority : new[] { _authority, _namesake, second }[random.Next(3)];
+            var signer = step == 0 ? _authority : step == revokedAt ? second : new[] { _authority, _namesake, second }[random.Next(3)];
             var keepsFirst = step > 0 && random.Next(2) == 0;
-            var revokes = signer == second && step > 10 && random.Next(4) == 0;
-            isRevoked |= revokes;
+            var revokes = step == revokedAt || (signer == second && step > revokedAt && random.Next(4) == 0);
             var first = keepsFirst ? _authority.Certificate.ExportCertificatePem() : "";
             Write("ca", $"{second.Certificate.ExportCertificatePem()}\n{first}");
             WriteCertificate(second);
@@ -179,10 +178,8 @@ public sealed class CertificateProblemTests : IDisposable
 
             await CheckAsync();
 
-            (_port.Loaded.ValidateMember(member, null).Rejection is not null).ShouldBe(isRevoked);
+            (_port.Loaded.ValidateMember(member, null).Rejection is not null).ShouldBe(step >= revokedAt);
         }
-
-        isRevoked.ShouldBeTrue();
     }
 
     [Theory]
