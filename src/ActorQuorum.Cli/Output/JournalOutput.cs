@@ -143,6 +143,8 @@ internal static class JournalOutput
             json.WriteString("erased_at", erased.ErasedAt.UtcDateTime);
             json.WriteBoolean("has_left_files", erased.HasLeftFiles);
             json.WriteStrings("overtaken_projections", erased.OvertakenProjections);
+            json.WriteStrings("projections_without_callback", erased.ProjectionsWithoutCallback);
+            json.WriteStrings("pending_projections", erased.PendingProjections);
             json.WriteString("remains", erased.Remains);
         }));
     }

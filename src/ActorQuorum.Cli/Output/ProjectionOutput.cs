@@ -67,7 +67,10 @@ internal static class ProjectionOutput
         var halt = all.Select(remedies.FindHalt).FirstOrDefault(text => text is not null);
         var reported = all.Select(stored => stored.Problem).FirstOrDefault(text => text.Length > 0);
         if (report.Next is { } failing && reported?.Contains($"offset {failing.Offset}:", StringComparison.Ordinal) == true)
-            reported += $" That offset is event {failing.Event.SequenceNr} of '{failing.PersistenceId}'.";
+        {
+            var what = failing.IsNotice ? "the erasure" : $"event {failing.Event.SequenceNr}";
+            reported += $" That offset is {what} of '{failing.PersistenceId}'.";
+        }
 
         // Normally show why the projection is halted. If the operator stopped it, prefer the problem that the application reported, because
         // that may say more, for example that a cluster was restored from a backup.

@@ -75,6 +75,12 @@ internal static class FeatureLevel
     /// </summary>
     public const int PrivateTokenKey = 12;
 
+    /// <summary>
+    /// The first level at which a journal tells its readers what it has lost: it leaves erasure notices for projections, records repairs
+    /// and dropped events, and begins a new era of offsets after a start from copied data directories.
+    /// </summary>
+    public const int JournalLosses = 12;
+
     /// <summary>The highest level of the previous release, which is the only one that may run beside this release.</summary>
     public const int Previous = 11;
 

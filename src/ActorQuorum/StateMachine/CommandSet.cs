@@ -57,7 +57,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
 
     /// <inheritdoc cref="GetLevel(ReadOnlyMemory{byte})"/>
     public int GetLevel(CommandKind kind, ReadOnlyMemory<byte> request) =>
-        Levels.TryGetValue(kind, out var level) ? GetLevelOfForm(kind, request.Span) ?? level : FeatureLevel.Unknown;
+        Levels.TryGetValue(kind, out var level) ? GetLevelOfForm(kind, request) ?? level : FeatureLevel.Unknown;
 
     /// <summary>
     /// Returns an error for a command that must not be proposed, or null. <paramref name="processor"/> receives the name of the processor
@@ -86,11 +86,12 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     /// Returns the level that a request needs if it uses a feature that was added after its kind of command, such as a transaction with
     /// more than 128 operations. Returns null if the kind's own level applies.
     /// </summary>
-    private static int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
+    private static int? GetLevelOfForm(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
-        CommandKind.Txn when request.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,
-        CommandKind.Append => AppendBatch.GetLevel(request),
-        CommandKind.Auth => GetLevelOfAuthChange(request),
+        CommandKind.Txn when request.Span.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,
+        CommandKind.Append => AppendBatch.GetLevel(request.Span),
+        CommandKind.ChangeJournal => JournalChange.Read(request)?.Level,
+        CommandKind.Auth => GetLevelOfAuthChange(request.Span),
         _ => null,
     };
 

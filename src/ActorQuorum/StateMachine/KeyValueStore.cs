@@ -145,7 +145,7 @@ internal sealed class KeyValueStore
         // cannot be decoded, if its kind needs a higher feature level, or if it has an envelope before the level allows one.
         var envelope = WriteEnvelope.Open(command, out _);
         if (!Command.TryDecode(command, out var kind, out var request, out var caller)
-            || Commands.GetLevel(kind, AppendBatch.AtLevel(Level, kind, request)) > Level
+            || Commands.GetLevel(kind, JournalCommands.AtLevel(Level, kind, request)) > Level
             || (!envelope.IsEmpty && Level < FeatureLevel.WriteSessions))
         {
             return RejectUnknown(index, command.Span);

@@ -60,7 +60,7 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
                 CommandKind.DeleteRange => DeleteRange(request),
                 CommandKind.Txn => Txn(request),
                 CommandKind.Process => Process(index, request),
-                _ => current.Complete(JournalCommands.Apply(Index, kind, request, state.Revision + 1, state.Level)),
+                _ => current.Complete(JournalCommands.Apply(Index, kind, request, state.Revision + 1, state.Level, state.LastSkip)),
             };
         }
         catch (ValueUnavailableException failure)
@@ -158,7 +158,8 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
 
     private CommandResult? WriteOnFork(CommandKind kind, ReadOnlyMemory<byte> request) => current.WriteOnFork((prepared, fork) =>
     {
-        if (Command.IsForJournal(kind)) return JournalCommands.Apply(fork, kind, request, prepared.Revision + 1, state.Level);
+        if (Command.IsForJournal(kind))
+            return JournalCommands.Apply(fork, kind, request, prepared.Revision + 1, state.Level, state.LastSkip);
         return kind == CommandKind.Txn && CheckJournalRouting(fork, request) is { } misrouted
             ? new(misrouted)
             : prepared.Apply(fork, kind, request);

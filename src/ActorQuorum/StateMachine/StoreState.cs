@@ -40,6 +40,11 @@ internal sealed class StoreState
     /// <summary>The revision numbers that the store has skipped, for example after a restore.</summary>
     public RevisionGaps Gaps => Watches.Source.History.Gaps;
 
+    /// <summary>
+    /// The revision to which the store has last skipped, or zero. A compacted skip does not count, because a snapshot does not keep it.
+    /// </summary>
+    public long LastSkip => Gaps.All is [.., var gap] && gap.After > Compacted.Value ? gap.After : 0;
+
     /// <summary>The cluster's feature level, which determines the commands that members may use.</summary>
     public int Level => _level;
 

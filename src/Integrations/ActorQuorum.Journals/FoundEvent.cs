@@ -16,5 +16,8 @@ internal readonly record struct FoundEvent(long Offset, string PersistenceId, St
     /// <summary>The number of the cluster that issued <see cref="Offset"/>.</summary>
     public int Cluster { get; init; }
 
+    /// <summary>Whether this is no event, but the notice that the persistence ID was erased. Only projections receive notices.</summary>
+    public bool IsNotice { get; init; }
+
     public string OffsetText => Position?.ToString() ?? Offset.ToString(CultureInfo.InvariantCulture);
 }

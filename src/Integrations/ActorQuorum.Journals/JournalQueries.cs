@@ -15,10 +15,10 @@ namespace ActorQuorum.Journals;
 /// <remarks>
 /// <para>An index query reads the index of all events or of one tag, in which each entry points to a stored record of events. Live queries
 /// always read the latest revision, and use a watch only as a signal to read again, so MVCC compaction cannot make them miss events.</para>
-/// <para>A cluster can lose events in two ways. A restore from backup starts a new era (a separate range of offsets), so each pass of an
-/// index query first reads which offsets the cluster has issued, and fails with <see cref="UnknownOffsetException"/> if its own offset is
-/// lost. A rollback (a return to older data under the same cluster ID) starts no era, so after a rollback the query checks that its last
-/// event still exists.</para>
+/// <para>A cluster can lose events in two ways. A restore from a backup or from copied files starts a new era (a separate range of
+/// offsets), so each pass of an index query first reads which offsets the cluster has issued, and fails with
+/// <see cref="UnknownOffsetException"/> if its own offset is lost. A rollback of whole disks starts no era, so when the client detects one,
+/// the query checks that its last event still exists.</para>
 /// </remarks>
 internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bool isLive)
 {
@@ -66,6 +66,12 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// </summary>
     public Func<long, long, CancellationToken, Task<List<FoundEvent>>>? ReadRetainedEvents { get; init; }
 
+    /// <summary>Ends the wait of a live index query, because something other than its index has changed.</summary>
+    public WakeSignal? Wake { get; init; }
+
+    /// <summary>Which repairs an index query must not pass.</summary>
+    public RepairCheck Repairs { get; init; }
+
     /// <summary>
     /// A sequence number that the persistence ID of <see cref="ByPersistenceIdAsync"/> is known to have reached, possibly in another
     /// cluster. A lower stored number means that the ID was erased.
@@ -86,10 +92,10 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     {
         var (id, events) = (KeyName.Of(persistenceId), new EventReader(_reader, keys));
 
-        // What earlier passes of the loop have seen, which reveals a restore (lastSeenOffset), an erasure (createdAt, the create revision
-        // of the ID's head key) or a rollback (knownRollback and knownHead).
+        // What earlier passes of the loop have seen, which reveals a restore (lastSeenOffset), an erasure (life) or a rollback
+        // (knownRollback and knownHead).
         var lastSeenOffset = 0L;
-        long? createdAt = null;
+        (long CreatedAt, long ImportedTo)? life = null;
         long? knownRollback = null;
         KeyValue? knownHead = null;
         while (from <= to)
@@ -111,10 +117,10 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                 if (highest >= from && highest > 0) lastSeenOffset = issued.Last;
             }
 
-            if (highest > 0) createdAt ??= record.CreatedAt;
+            if (highest > 0) life ??= (record.CreatedAt, record.ImportedTo);
 
-            // The ID was erased (all its data was removed) if its head key was created again, or if it ends before a known event.
-            if ((createdAt ?? record.CreatedAt) != record.CreatedAt || (highest > 0 && highest < KnownHighest))
+            // The ID was erased if its head key was created again, if a repair has replaced it, or if it ends before a known event.
+            if ((life is { } known && known != (record.CreatedAt, record.ImportedTo)) || (highest > 0 && highest < KnownHighest))
                 throw CreateErasedError(persistenceId, from - 1);
             await foreach (var page in events.ReadAsync(id, from, Math.Min(to, highest), cancellationToken).AnyContext())
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
@@ -135,11 +141,20 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         // "offset" follows the last returned event, while "scannedOffset" follows the index, including entries that were filtered out.
         var scannedOffset = offset;
         var start = offset;
+
+        // The offset of the first repair that the query must not pass, or zero.
+        var repair = 0L;
         long? knownRollback = null;
+
+        // The repairs up to this offset cannot repeat an event that the reader has seen.
+        long? harmlessTo = Repairs == RepairCheck.AfterOffset ? start : null;
         while (true)
         {
-            var (issued, revision) = await ReadOffsetsAsync(cancellationToken).AnyContext();
+            var woken = Wake?.Token ?? default;
+            var (issued, revision, repairs) = await ReadOffsetsAndRepairsAsync(cancellationToken).AnyContext();
             ThrowIfNotIssued(issued, offset);
+            harmlessTo ??= issued.Last;
+            repair = repairs.Find(next => next.Offset > harmlessTo && next.MayHaveTag(tag) && Slices.Contains(next.Slice)).Offset;
             if (knownRollback != RolledBackAt)
             {
                 knownRollback = RolledBackAt;
@@ -166,15 +181,21 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                     // The cluster may have been replaced during these reads.
                     if (!issued.Contains(last)) ThrowIfNotIssued((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
                     if (await CompletePageAsync(events, last).AnyContext() is { Count: > 0 } page) yield return page;
+                    ThrowIfAtRepair();
                 }
             }
 
             if (await CompletePageAsync([], issued.Last).AnyContext() is { Count: > 0 } deleted) yield return deleted;
+            ThrowIfAtRepair();
             if (knownRollback != RolledBackAt) continue;
             if (ReportsCatchingUp) yield return [];
             if (!isLive) yield break;
-            await _reader.WaitForChangeAsync(PersistenceKeys.WithPrefix(index), revision, cancellationToken).AnyContext();
-            ChangeSeen?.Invoke();
+            await WaitForChangeAsync(index, revision, woken, cancellationToken).AnyContext();
+        }
+
+        void ThrowIfAtRepair()
+        {
+            if (repair != 0 && scannedOffset >= repair) throw CreateRepairedError(offset, resumeOffset: offset == start ? repair : 0);
         }
 
         // Adds the retained deleted events up to the offset "last", drops unwanted events, and advances the query's offset.
@@ -185,7 +206,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             if (ReadRetainedEvents is { } read && last > scannedOffset && await read(scannedOffset, last, cancellationToken)
                 .AnyContext() is { Count: > 0 } retained)
                 events = [.. retained.UnionBy(events, found => found.Offset).OrderBy(found => found.Offset)];
-            events.RemoveAll(found => found.Offset <= offset || !HasTag(found, tag));
+            events.RemoveAll(found => found.Offset <= offset || !HasTag(found, tag) || (repair != 0 && found.Offset > repair));
             scannedOffset = Math.Max(scannedOffset, last);
             if (events.Count > 0) offset = events[^1].Offset;
             return events;
@@ -263,8 +284,18 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     private static UnknownOffsetException CreateErasedError(string persistenceId, long sequenceNr) => new(
         $"'{persistenceId}' was erased, so it may now have other events up to number {sequenceNr}. Read it from the start.", sequenceNr, 0);
 
+    private static UnknownOffsetException CreateRepairedError(long offset, long resumeOffset) => new(
+        $"A persistence ID was erased for a repair after the offset {offset}, so the query would return its events a second time. "
+        + (resumeOffset == 0
+            ? "Start again from the offset that you have stored."
+            : $"Rebuild the read model, or remove that ID's data from it and continue from offset {resumeOffset}."),
+        offset, resumeOffset)
+    {
+        IsRepair = true,
+    };
+
     private static bool HasTag(FoundEvent found, string? tag) =>
-        tag is null || found.Event.Tags.Contains(tag) || found.Event.Corruption is not null;
+        tag is null || found.IsNotice || found.Event.Tags.Contains(tag) || found.Event.Corruption is not null;
 
     /// <summary>
     /// Returns the listed IDs that are in the query's slices, without those that began in another cluster and moved here.
@@ -326,6 +357,13 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// </summary>
     public async Task<(IssuedOffsets Issued, long Revision)> ReadOffsetsAsync(CancellationToken cancellationToken)
     {
+        var (issued, revision, _) = await ReadOffsetsAndRepairsAsync(cancellationToken).AnyContext();
+        return (issued, revision);
+    }
+
+    private async Task<(IssuedOffsets Issued, long Revision, List<Repair> Repairs)> ReadOffsetsAndRepairsAsync(
+        CancellationToken cancellationToken)
+    {
         var (found, revision) = await ReadMetadataAsync(cancellationToken).AnyContext();
         var eras = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Eras) ?? new();
         var last = found.Kvs.FirstOrDefault(entry => entry.Key == keys.LastWrite) ?? new();
@@ -338,8 +376,24 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
         // An append has started a new epoch between the two reads. Combining it with the older last write would yield offsets that were
         // never issued, so read both again.
-        if (epoch.Start > revision) return await ReadOffsetsAsync(cancellationToken).AnyContext();
-        return (IssuedOffsets.Decode(keys, eras.Value.Span, last.Value.Span, last.ModRevision, epoch), revision);
+        if (epoch.Start > revision) return await ReadOffsetsAndRepairsAsync(cancellationToken).AnyContext();
+        var repairs = Repairs == RepairCheck.None ? null : found.Kvs.FirstOrDefault(entry => entry.Key == keys.Repairs);
+        var issued = IssuedOffsets.Decode(keys, eras.Value.Span, last.Value.Span, last.ModRevision, epoch);
+        return (issued, revision, Repair.DecodeAll(keys, repairs is null ? default : repairs.Value.Span));
+    }
+
+    private async Task WaitForChangeAsync(ByteString index, long revision, CancellationToken woken, CancellationToken cancellationToken)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(woken, cancellationToken);
+        try
+        {
+            await _reader.WaitForChangeAsync(PersistenceKeys.WithPrefix(index), revision, ended.Token).AnyContext();
+            ChangeSeen?.Invoke();
+        }
+        catch (OperationCanceledException) when (woken.IsCancellationRequested)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+        }
     }
 
     private void ThrowIfNotIssued(IssuedOffsets issued, long offset)

@@ -46,8 +46,9 @@ internal static class RecordErrors
         $"the snapshot {sequenceNr} does not match the journal's events, because it was taken before an erasure or a restore. "
         + "If this error repeats, erase the id together with its snapshots, and import the events that it should have");
 
-    public static QuorumException Importing(IdRecord stored) => Reject(
-        $"an import has stored only {stored.Head} of {stored.ImportedTo} events. Run `aq journal import` again, or erase the id");
+    public static QuorumException Importing(IdRecord stored) => Reject(stored.AwaitsRepair
+        ? "the persistence ID was erased for a repair. Import its events with `aq journal import`, or erase it without --exported"
+        : $"an import has stored only {stored.Head} of {stored.ImportedTo} events. Run `aq journal import` again, or erase the id");
 
     private static QuorumException Reject(string problem) => new(QuorumError.Refused, problem);
 }

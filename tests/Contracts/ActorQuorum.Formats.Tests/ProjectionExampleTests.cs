@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Formats.Tests.Harness;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
@@ -27,39 +28,29 @@ public sealed class ProjectionExampleTests
         // The example lacks the optional fields of a registration.
         var slot = (await admin.ReadAsync("view", default)).Single().Keys.Slot.Memory;
         await node.Store.PutAsync(slot, (byte[])[.. (await node.Store.GetAsync(slot))!.Value.Span, 7, 2]);
-        (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsIn, stored.RetainedErasures)).ShouldBe([(7, 2)]);
+        (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsIn, stored.HasQuery)).ShouldBe([(7, true)]);
 
         // An erased event with lease 9 and offset 300, and the defects, are negative skipped offsets, which release 0.12 preserves.
-        byte[] known = [.. (await node.Store.GetAsync(slot))!.Value.Span];
         var noted = (await admin.ReadAsync("view", default)).Single();
         var marker = ErasedInFlightEvent.Of(lease: 9, offset: 300);
-        await noted.TryReplaceAsync(noted with { Defects = Defects.MissedErasedEvents, ErasedInBatches = [marker] }, default);
-        byte[] preserved = [.. known[..^3], 2, .. Convert.FromHexString("D4FDFFFFB7FFFFFFBF01" + "FEFFFFFFFFFFFFFFFF01"), 7, 2];
-        (await node.Store.GetAsync(slot))!.Value.Span.ToArray().ShouldBe(preserved);
+        var changed = noted with { Defects = Defects.MissedErasedEvents, ErasedInBatches = [marker] };
+        await noted.TryReplaceAsync(changed with { Version = 3, HandlesErasuresSince = 4 }, default);
+        Convert.ToHexString((await node.Store.GetAsync(slot))!.Value.Span)
+            .ShouldEndWith("02" + "D4FDFFFFB7FFFFFFBF01" + "FEFFFFFFFFFFFFFFFF01" + "0700" + "010304");
         noted = (await admin.ReadAsync("view", default)).Single();
         (noted.Defects, noted.Skipped.Count, noted.ErasedInBatches.Single()).ShouldBe((Defects.MissedErasedEvents, 0, marker));
 
-        // The key of an erased ID: generation 0, the hash of "b", the writers "z" and "y", and a hash of the value. The value has the
-        // hashes of the writer "w" and of the timestamp 7.
-        await noted.TryReplaceAsync(noted with { Origin = (noted.RaftId, 0) }, default);
-        var prefix = noted.Part.Keys.Key('f', noted.Keys.Name.Span);
-        byte[] erased = [.. prefix.Span, .. Convert.FromHexString("00000000DD6B3699FF0C53ADFC0C4EF400000006")];
-        await node.Store.PutAsync(erased, Convert.FromHexString("50E721E49C013F00" + "05BB9B62E2999AFA"));
-        var filter = await ErasedIdFilter.ReadAsync((await admin.ReadAsync("view", default)).Single(), default);
-        (filter.MayContain("b"), filter.MayContain("c")).ShouldBe((true, false));
-        "vwxyz".Where(writer => Recognizes($"{writer}", 1)).ShouldBe(['w', 'y', 'z']);
-        Recognizes("v", 7).ShouldBeTrue();
+        // An erasure removes the stored hashes of earlier erased IDs, and leaves a notice: the offset, the ID, and a zero.
+        var hashes = noted.Part.Keys.Key('f', noted.Keys.Name.Span);
+        await node.Store.PutAsync((byte[])[.. hashes.Span, .. Convert.FromHexString("00000000DD6B3699FF0C53ADFC0C4EF400000006")], "");
+        await new IdEraser(new(links, new("actorquorum")), "b").EraseAsync(waitsForFiles: false, default);
+        (await node.Store.RangeAsync(StoreRange.StartingWith(hashes.Memory))).Count.ShouldBe(0);
+        var notice = (await node.Store.RangeAsync(StoreRange.StartingWith("akka-persistence/actorquorum/g"))).Entries.Single();
+        (Convert.ToHexString(notice.Key.Span[^10..]), Convert.ToHexString(notice.Value.Span)).ShouldBe(("01620000000000000000", "010162"));
 
         await node.Store.PutAsync("akka-projections/view/source", "actorquorum 7 3 -5");
         var folder = await ProjectionFolder.ReadAsync(node.Store, "akka-projections/view/", default);
         folder.Source.ShouldBe(new("actorquorum", RaftId: 7, Order: 3) { FormerRaftId = -5 });
-
-        bool Recognizes(string writer, long timestamp)
-        {
-            var signature = new HistorySignature();
-            signature.Add(new(1, timestamp, writer, "", [], new(4, "", [])));
-            return filter.MayContain(new NewEvents("c", null, signature));
-        }
     }
 
     [Theory]

@@ -7,13 +7,15 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class JournalBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Append = "src/ActorQuorum/StateMachine/Journal/AppendApplier.cs";
+    private const string Offsets = "src/ActorQuorum/StateMachine/Journal/OffsetIssuer.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("append accepted from a second writer", new Edit(Append, "head > record.KnownHighest", "head < 0")),
         Bug("restored journal continues its offsets",
-            new Edit(Append, "issued.ClusterId != batch.ClusterId", "issued.ClusterId == 0"),
-            new Edit(Append, "Math.Max(batch.Time,", "Math.Max(0,")) with { Faults = ["Solo"] },
+            new Edit(Offsets, "_issued.ClusterId != context.ClusterId || hasSkipped",
+                "_issued.ClusterId == 0 || (hasSkipped && count < 0)"),
+            new Edit(Offsets, "Math.Max(_context.Time,", "Math.Max(0,")) with { Faults = ["Solo"] },
         Bug("append accepted after a hole", new Edit(Append, "head < record.KnownHighest", "head < 0"))
             with { Faults = ["Restore"] },
     ];

@@ -40,8 +40,8 @@ public sealed class JournalOperatorBugs(ITestOutputHelper output) : KnownBugs(ou
         Bug("text to resume from has the returned position",
             new Edit(Journals + "Querying/IndexMerge.cs", "isKnown && !HasReturned", "isKnown")),
         Bug("worker begins at its furthest position",
-            new Edit(Journals + "Projections/WorkerOffsets.cs",
-                "Positions.Min(position => position.GetOffset", "Positions.Max(position => position.GetOffset")),
+            new Edit(Journals + "Projections/SlicePositions.cs",
+                "positions.Min(position => position.GetOffset", "positions.Max(position => position.GetOffset")),
         Bug("replaced worker stores its batch",
             new Edit(Journals + "Projections/WorkerOffsets.cs", "writes.WhenUnchanged(_key, _revision).Put", "writes.Put")),
     ];

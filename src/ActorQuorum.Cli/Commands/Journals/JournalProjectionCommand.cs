@@ -16,7 +16,8 @@ namespace ActorQuorum.Cli.Commands.Journals;
 /// </summary>
 internal sealed class JournalProjectionCommand
 {
-    private const string DeletedEventsWarning = "Actors have deleted events of this journal. A rebuilt read model will lack them.";
+    private const string DeletedEventsWarning =
+        "Actors have deleted events of this journal. A rebuilt read model will lack them, so it is degraded until you accept that.";
 
     private static readonly TimeSpan s_stopTimeout = ProjectionPlan.StopGracePeriod + TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(200);
@@ -39,6 +40,14 @@ internal sealed class JournalProjectionCommand
         Description = "Skip one event, given by its persistence ID and sequence number.", HelpName = "ID:NUMBER",
     };
 
+    private readonly Option<string?> _tag = new("--tag")
+    {
+        Description = "With --rebuild, --from or --continue: the query is now this tag. Replicas with another query do no work.",
+        HelpName = "TAG",
+    };
+
+    private readonly Option<bool> _allEvents = new("--all-events") { Description = "Like --tag, for a query of all events." };
+
     public DocumentedCommand Build()
     {
         var command = new DocumentedCommand(
@@ -48,7 +57,7 @@ internal sealed class JournalProjectionCommand
             "aq journal projections", "aq journal projections deposits --stop", "aq journal projections deposits --rebuild",
             "aq journal projections deposits --skip alice:7")
         {
-            _name, _stop, _rebuild, _from, _continue, _skip, _remove, _confirmation.Option,
+            _name, _stop, _rebuild, _from, _continue, _tag, _allEvents, _skip, _remove, _confirmation.Option,
         };
         return new JournalOptions(OutputFormat.Table) { WarnsIfEmpty = true }.Attach(command, RunAsync);
     }
@@ -82,6 +91,8 @@ internal sealed class JournalProjectionCommand
         var actions = new[] { _stop, _rebuild, _continue, _remove }.Count(parsed.GetValue)
             + new[] { _from, _skip }.Count(option => parsed.GetValue(option) is not null);
         if (actions > 1) throw UsageError("give only one of --stop, --rebuild, --from, --continue, --skip and --remove.");
+        var resumes = parsed.GetValue(_rebuild) || parsed.GetValue(_continue) || parsed.GetValue(_from) is not null;
+        if (GetQuery(parsed) is not null && !resumes) throw UsageError("--tag and --all-events need --rebuild, --from or --continue.");
         if (actions > 0 && name is null) throw UsageError("name the projection. `aq journal projections` lists them.");
         if (name is not null && !PersistenceKeys.IsName(name)) throw UsageError($"the projection's name: {PersistenceKeys.NameRule}.");
 
@@ -100,6 +111,13 @@ internal sealed class JournalProjectionCommand
         if (name is null) reports.RemoveAll(report => report.Clusters.All(stored => stored.Halt == Halt.Removed));
         ProjectionOutput.Print(reports, journal.Format);
     }
+
+    private QueryChoice? GetQuery(ParseResult parsed) => (parsed.GetValue(_tag), parsed.GetValue(_allEvents)) switch
+    {
+        (null, false) => null,
+        (not null, true) => throw UsageError("give only one of --tag and --all-events."),
+        var (tag, _) => new(tag),
+    };
 
     private async Task ExecuteActionAsync(ParseResult parsed, ProjectionAdmin admin, Remedies projection)
     {
@@ -126,7 +144,7 @@ internal sealed class JournalProjectionCommand
         else
         {
             // The remaining actions (--rebuild, --from and --continue) store an instruction that tells the workers where to resume.
-            await admin.OrderAsync(name, await ChooseTargetAsync(parsed, admin, projection), default);
+            await admin.OrderAsync(name, await ChooseTargetAsync(parsed, admin, projection), default, GetQuery(parsed));
         }
     }
 

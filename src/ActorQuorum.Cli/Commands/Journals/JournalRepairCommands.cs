@@ -22,7 +22,8 @@ internal static class JournalRepairCommands
         };
         var exported = new Option<string>("--exported")
         {
-            Description = "For a repair: the unedited export of the ID. Nothing is erased if the ID has data that this file lacks.",
+            Description = "For a repair: the unedited export of the ID. Nothing is erased if the ID has data that this file lacks. "
+                + "The ID then cannot recover until it is imported, or erased without this option.",
             HelpName = "file",
         };
         var confirmation = new Confirmation();
@@ -50,6 +51,7 @@ internal static class JournalRepairCommands
             };
             var erased = await eraser.EraseAsync(parsed.GetValue(waits), CancellationToken.None);
             JournalOutput.Print(persistenceId, erased, journal.Format);
+            if (path is not null) ErrorLine.Write("The persistence ID cannot recover until you import it, or erase it without --exported.");
             if (erased.Snapshots == 0)
                 ErrorLine.Write("The persistence ID had no snapshots here. If another plugin stores them, delete them there too.");
         });
@@ -58,14 +60,22 @@ internal static class JournalRepairCommands
     public static DocumentedCommand BuildImport()
     {
         var file = new Argument<string>("file") { Description = "A file from `aq journal export`." };
+        var projections = new Option<string?>("--projections")
+        {
+            Description = "Required if a projection has read the journal, except for a repair: 'deliver' if the events are new to its "
+                + "read model, or 'stop' if that may contain them.",
+            HelpName = "deliver|stop",
+        }.AcceptOnlyFromAmong("deliver", "stop");
         var command = new DocumentedCommand(
             "import",
             "Imports events and snapshots from an export file. Events that the journal already has are skipped, and the others get "
             + "new offsets. If the command is interrupted, run it again.",
-            "aq journal import events.jsonl", "aq journal import events.jsonl --key-prefix copy") { file };
+            "aq journal import events.jsonl", "aq journal import events.jsonl --key-prefix copy",
+            "aq journal import events.jsonl --projections deliver") { file, projections };
         return new JournalOptions(OutputFormat.Simple) { HasSnapshots = true }.Attach(command, async (parsed, journal) =>
         {
-            var import = await ImportAsync(journal, parsed.GetRequiredValue(file));
+            var choice = Enum.Parse<ProjectionsOnImport>(parsed.GetValue(projections) ?? "reject", ignoreCase: true);
+            var import = await ImportAsync(journal, parsed.GetRequiredValue(file), choice);
             if (import.EditedIds.FirstOrDefault() is { } edited)
             {
                 ErrorLine.Write(
@@ -74,10 +84,10 @@ internal static class JournalRepairCommands
                     + "That snapshot still hides the edits up to its sequence number.");
             }
 
-            foreach (var name in import.StoppedProjections)
+            foreach (var name in import.Projections.Stopped)
                 ErrorLine.Write($"The projection '{name}' has stopped: it may have handled these events. See `aq journal projections`.");
-            foreach (var name in import.IncompleteProjections)
-                ErrorLine.Write($"The projection '{name}' may have missed deleted events of these IDs. See `aq journal projections`.");
+            foreach (var name in import.Projections.Incomplete)
+                ErrorLine.Write($"The projection '{name}' lacks the deleted events of these IDs. See `aq journal projections`.");
             if (import.IncompleteIds.Count > 0)
             {
                 ErrorLine.Write(
@@ -114,9 +124,9 @@ internal static class JournalRepairCommands
             + "another file. Copy the new lines into the file that you will import, and pass the new, unedited export to --exported.");
     }
 
-    private static async Task<JournalImport> ImportAsync(OpenJournal journal, string path)
+    private static async Task<JournalImport> ImportAsync(OpenJournal journal, string path, ProjectionsOnImport choice)
     {
-        var import = new JournalImport(journal.Router, journal.Snapshots, () => EventFile.Read(path)) { Source = path };
+        var import = new JournalImport(journal.Router, journal.Snapshots, () => EventFile.Read(path)) { Source = path, Choice = choice };
         try
         {
             await import.RunAsync(CancellationToken.None);

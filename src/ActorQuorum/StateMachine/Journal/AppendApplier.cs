@@ -15,14 +15,9 @@ namespace ActorQuorum.StateMachine.Journal;
 /// <list type="number">
 /// <item>Compare each record with the head (the highest stored sequence number) of its persistence ID. A conflict rejects only that ID's
 /// records.</item>
-/// <item>Assign offsets, which order the events for queries.</item>
+/// <item>Assign offsets, which order the events for queries (see <see cref="OffsetIssuer"/>).</item>
 /// <item>Write the all-events index, the events, the heads, the new persistence IDs and the tag indexes.</item>
 /// </list>
-/// <para>An offset has three parts: epoch number (31 bits), middle field (11 bits) and position (21 bits). An epoch is a group of
-/// consecutive writes (see <see cref="Epoch"/>). An era is the period in which one Raft cluster issues the offsets, so a restore begins a
-/// new era (see <see cref="IssuedOffsets"/>). Normally an offset is "marked": its middle field is the era's random marker, and its epoch
-/// and position are the leader's clock in microseconds. A stored log can also contain events that were written with plain transactions. For
-/// a while after those, offsets are "unmarked" like theirs: the middle field is the revision relative to the epoch's start.</para>
 /// <para>Unless index entries are packed into a <see cref="SharedIndexEntry"/>, the keys equal those that such a transaction writes, so all
 /// releases can use one journal.</para>
 /// </remarks>
@@ -33,19 +28,10 @@ namespace ActorQuorum.StateMachine.Journal;
 /// If the journal is sharded over several clusters, the slices (groups of persistence IDs) that this cluster owns. Otherwise null.
 /// </param>
 /// <param name="hasIdRecords">Whether the feature level allows a head key to hold a whole <see cref="IdRecord"/>.</param>
-internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long revision, JournalShare? share, bool hasIdRecords)
+/// <param name="skippedTo">See <see cref="IssueContext.SkippedTo"/>.</param>
+internal sealed class AppendApplier(
+    IKeyIndex index, AppendBatch batch, long revision, JournalShare? share, bool hasIdRecords, long? skippedTo)
 {
-    /// <summary>
-    /// Each record consumes at least this many offsets, which limits the number of entries that a reader must sort for one epoch.
-    /// </summary>
-    private const int MinOffsetsPerRecord = 16;
-
-    /// <summary>
-    /// For this long after a transaction has written events, appends use unmarked offsets too, because each switch between the two schemes
-    /// uses up an epoch.
-    /// </summary>
-    private const long MixedMicroseconds = 60_000_000;
-
     // The letters that name the kinds of journal keys appear below as 'e' (event record), 'h' (head) and 'n' (list of persistence IDs).
     private readonly PersistenceKeys _keys = batch.Keys;
     private readonly PackedWriter _valueWriter = new();
@@ -162,37 +148,13 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
     private void Store()
     {
         var lastPosition = AssignPositions(out var count);
-        var eras = Find(_keys.Eras.Span)?.Value ?? default;
-        var lastWrite = Find(_keys.LastWrite.Span);
-        var epoch = ReadEpoch();
-        var issued = IssuedOffsets.Decode(_keys, eras.Span, (lastWrite?.Value ?? default).Span, lastWrite?.ModRevision ?? 0, epoch);
-
-        // Keep a margin below the highest epoch number, because this append can advance the number several times.
-        if (issued.Last < 0 || Math.Max(epoch.Number, Epoch.GetNumber(issued.Last)) > int.MaxValue - 3)
-            throw new InvalidDataException("The journal's offsets are used up or damaged: copy it to another key prefix.");
-
-        // A new era begins if another Raft cluster issued the last offsets, or if the last era has no marker (a marker is a number above
-        // MaxRevisions).
-        var isNewEra = issued.ClusterId != batch.ClusterId || issued.Eras is not [.., { Marker: > Epoch.MaxRevisions }];
-        var lastMixedTime = issued.MixedAt ?? batch.Time;
-
-        // "Mixed" means that events were recently written with plain transactions. MixedAt is the time of the first append after such a
-        // transaction: null if this append is the first, and zero if there was none recently.
-        var isMixed = !isNewEra && lastMixedTime > 0 && Math.Abs(batch.Time - lastMixedTime) < MixedMicroseconds;
-        var firstOffset = isMixed ? ChooseUnmarkedOffset(epoch) : ChooseMarkedOffset(issued, isNewEra, count);
-        var packsEntries = batch.IndexPacking == IndexPacking.On
-            || (batch.IndexPacking == IndexPacking.Auto && !issued.Eras.Any(era => era.HasUnmarked));
-        PutEntries(tag: default, _accepted, firstOffset, packsEntries);
-        PutRecords(Epoch.GetNumber(firstOffset));
-
-        // An era marker is higher than any middle field of a transaction. After marked offsets, a transaction must therefore use the next
-        // epoch, or its offsets would be lower than these.
-        var nextEpoch = Epoch.GetNumber(firstOffset) + (isMixed ? 0 : 1);
-        if (nextEpoch > epoch.Number) index.PutVersion(_keys.Epoch.Span, PackedWriter.Empty.Memory, revision, nextEpoch);
-        PutTagEntries(firstOffset, packsEntries);
-        var newEras = (isNewEra ? issued.BeginEra(batch.ClusterId, firstOffset) : issued).EncodeEras();
-        if (!eras.Span.SequenceEqual(newEras)) index.Put(_keys.Eras.Span, newEras, revision);
-        Put(_keys.LastWrite.Span, _valueWriter.Reset().Number(firstOffset + lastPosition).Number(isMixed ? lastMixedTime : 0));
+        var offsets = new OffsetIssuer(index, _keys, new(revision, batch.ClusterId, batch.Time, skippedTo), count);
+        var packsEntries = batch.IndexPacking == IndexPacking.On || (batch.IndexPacking == IndexPacking.Auto && !offsets.HasUnmarked);
+        PutEntries(tag: default, _accepted, offsets.First, packsEntries);
+        PutRecords(Epoch.GetNumber(offsets.First));
+        offsets.PutEpoch();
+        PutTagEntries(offsets.First, packsEntries);
+        offsets.PutLast(offsets.First + lastPosition, _valueWriter);
     }
 
     /// <summary>Returns the position of the last event. <paramref name="count"/> is the number of offsets that the batch takes.</summary>
@@ -205,37 +167,11 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
             if (_results[record.Number] != 0) continue;
             lastPosition = count + record.EventCount - 1;
             _positions[record.Number] = lastPosition;
-            count += Math.Max(record.EventCount, MinOffsetsPerRecord);
+            count += Math.Max(record.EventCount, OffsetIssuer.MinOffsetsPerRecord);
         }
 
         Invariant.Check(count > 0 && count <= Epoch.PositionMask, $"the {count} offsets of a batch must fit into one epoch");
         return lastPosition;
-    }
-
-    private Epoch ReadEpoch() =>
-        Find(_keys.Epoch.Span) is { } key ? new((int)Math.Min(key.Version, int.MaxValue), key.ModRevision) : Epoch.First;
-
-    /// <summary>Returns the first offset that a transaction would get.</summary>
-    private long ChooseUnmarkedOffset(Epoch epoch) =>
-        revision < epoch.End ? Epoch.ToOffset(epoch.Number, revision - epoch.Start, 0) : Epoch.GetOffsetBefore(epoch.Number + 1);
-
-    /// <summary>
-    /// Returns a first offset that contains the era marker. Its epoch and position follow the leader's clock but never decrease, and the
-    /// whole batch stays within one epoch.
-    /// </summary>
-    private long ChooseMarkedOffset(IssuedOffsets issued, bool isNewEra, int count)
-    {
-        // Convert the last offset back to a time by removing its middle field.
-        var last = ((long)Epoch.GetNumber(issued.Last) << Epoch.PositionBits) | (issued.Last & Epoch.PositionMask);
-        var time = Math.Max(batch.Time, isNewEra ? GetNextEpochStart(last) : last + MinOffsetsPerRecord);
-        if ((time & Epoch.PositionMask) + count > Epoch.PositionMask) time = GetNextEpochStart(time);
-        var position = time & Epoch.PositionMask;
-        Invariant.Check(position + count <= Epoch.PositionMask, $"the {count} offsets from position {position} must stay in their epoch");
-        var marker = isNewEra ? issued.ChooseMarker(new SplitMix64((ulong)(batch.ClusterId ^ batch.Time)).Next()) : issued.Eras[^1].Marker;
-        Invariant.Check(marker > Epoch.MaxRevisions, $"the mark {marker} must differ from those of transactions");
-        return Epoch.ToOffset((int)(time >> Epoch.PositionBits), marker, position);
-
-        static long GetNextEpochStart(long time) => (time | Epoch.PositionMask) + 1;
     }
 
     private void PutTagEntries(long firstOffset, bool packsEntries)

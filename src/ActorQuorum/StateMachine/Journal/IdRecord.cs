@@ -57,6 +57,9 @@ internal sealed record IdRecord(long Head, int Writer)
 
     public static IdRecord None { get; } = new(Head: 0, Writer: 0);
 
+    /// <summary>The record that an erasure for a repair leaves: an import of unknown length that has not begun.</summary>
+    public static IdRecord AwaitingRepair { get; } = None with { ImportedTo = long.MaxValue };
+
     /// <summary>The revision that created the key, or zero if the key does not exist. It is not part of the encoded value.</summary>
     public long CreatedAt { get; init; }
 
@@ -84,6 +87,9 @@ internal sealed record IdRecord(long Head, int Writer)
     /// lower.
     /// </summary>
     public long ImportedTo { get; init; }
+
+    /// <summary>Whether the ID was erased for a repair, and cannot recover until it is imported or erased for good.</summary>
+    public bool AwaitsRepair => ImportedTo == AwaitingRepair.ImportedTo;
 
     /// <summary>A bit mask of the earlier clusters that have snapshots of the persistence ID.</summary>
     public long SnapshotClusters { get; init; }

@@ -3,7 +3,7 @@ using ActorQuorum.Core;
 
 namespace ActorQuorum.StateMachine.Journal;
 
-/// <summary>An era: the range of journal offsets that one Raft cluster has issued.</summary>
+/// <summary>An era: a range of journal offsets that one Raft cluster has issued without a loss of history in between.</summary>
 /// <param name="Marker">
 /// A number from 1,025 to 2,047 that the append command embeds in bits 21 to 31 of each offset of this era. Zero for the time before the
 /// first append command.
@@ -28,8 +28,8 @@ internal readonly record struct OffsetEra(int Marker, long First, long Last, boo
 /// that a restore has lost.
 /// </summary>
 /// <remarks>
-/// Each Raft cluster that takes over the journal, for example after a restore, begins a new era and embeds a new marker in its offsets. A
-/// lost offset is therefore never issued again.
+/// After a restore or a start from copied data directories, the journal begins a new era and embeds a new marker in its offsets. A lost
+/// offset is therefore never issued again.
 /// </remarks>
 /// <param name="ClusterId">The cluster of the last era.</param>
 /// <param name="Eras">The eras, oldest first.</param>

@@ -43,9 +43,12 @@ internal sealed class PersistenceKeys
 
     /// <summary>
     /// The key of the <see cref="IssuedOffsets"/>, which list the eras. An era is the range of offsets that one Raft cluster has issued.
-    /// This key sorts directly before <see cref="LastWrite"/>.
+    /// This key sorts before <see cref="LastWrite"/>.
     /// </summary>
     public ByteString Eras { get; }
+
+    /// <summary>The key of the list of <see cref="Repair"/>s. It sorts between <see cref="Eras"/> and <see cref="LastWrite"/>.</summary>
+    public ByteString Repairs => field ??= Key('v', "r"u8);
 
     /// <summary>
     /// The key whose version is the number of the current epoch, a group of consecutive writes. Index keys and offsets begin with that

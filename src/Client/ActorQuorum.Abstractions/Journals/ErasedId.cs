@@ -28,11 +28,22 @@ public sealed record ErasedId
     public bool HasLeftFiles { get; internal init; }
 
     /// <summary>
-    /// The projections that had not handled all events of the persistence ID, because they were not running or did not catch up within
-    /// 15 seconds, or within one second in a batch of this process. They receive only the events that they had already read, possibly
-    /// after the erasure has returned. Remove the ID's data from their read models yourself, once they have caught up.
+    /// The projections that have missed events of the persistence ID, because they were not running or did not catch up within 15 seconds.
+    /// Each is degraded until an operator has corrected its read model and continued it.
     /// </summary>
     public IReadOnlyList<string> OvertakenProjections { get; internal init; } = [];
+
+    /// <summary>
+    /// The projections that may have handled events of the persistence ID, and have no <c>OnErased</c> callback. Remove the ID's data from
+    /// their read models yourself.
+    /// </summary>
+    public IReadOnlyList<string> ProjectionsWithoutCallback { get; internal init; } = [];
+
+    /// <summary>
+    /// If the call waited for the files, the projections that had not passed the erasure's notice within 15 seconds. The journal keeps the
+    /// persistence ID, and nothing else of it, until they have. Without that wait, the list is empty.
+    /// </summary>
+    public IReadOnlyList<string> PendingProjections { get; internal init; } = [];
 
     /// <summary>A message for the operator that says where copies of the erased data can still exist.</summary>
     public string Remains =>
@@ -41,5 +52,9 @@ public sealed record ErasedId
         + FormattableString.Invariant($"from before {ErasedAt.UtcDateTime.AddSeconds(1):yyyy-MM-dd HH:mm:ss} UTC ")
         + "can still contain the persistence ID. Delete them, or erase the ID again after a restore."
         + string.Concat(OvertakenProjections.Select(name =>
-            $" The projection '{name}' had not handled all erased events, so remove the ID's data from its read model."));
+            $" The projection '{name}' had not handled all erased events, so correct its read model and continue it."))
+        + string.Concat(ProjectionsWithoutCallback.Select(name =>
+            $" The projection '{name}' has no OnErased callback, so remove the ID's data from its read model."))
+        + string.Concat(PendingProjections.Select(name =>
+            $" The projection '{name}' has not passed the erasure's notice, which contains the ID. Let it catch up, and erase again."));
 }

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace ActorQuorum;
 
 /// <summary>
-/// Thrown when a query starts from an offset that its journal never issued, or that a restore from a backup has invalidated.
+/// Thrown when a query starts from an offset that its journal never issued or that a restore has invalidated, or when it reaches a repair
+/// of a persistence ID whose events it may already have returned.
 /// </summary>
 public sealed class UnknownOffsetException : Exception
 {
@@ -35,6 +36,9 @@ public sealed class UnknownOffsetException : Exception
     /// Whether the offset lies before all of the cluster's events, as it does after restoring a backup that contained no events.
     /// </summary>
     internal bool PrecedesAllEvents { get; init; }
+
+    /// <summary>Whether the offset is valid, but a repair after it would repeat events.</summary>
+    internal bool IsRepair { get; init; }
 
     /// <summary>In a journal on several clusters, the number of the cluster that rejected its component of the offset.</summary>
     internal int Cluster { get; init; }

@@ -131,7 +131,8 @@ public sealed class JournalAdmin
     /// </summary>
     /// <remarks>
     /// The call first waits up to 15 seconds until the running projections have handled the ID's events. It then erases the ID in any
-    /// case, and lists the projections that are still behind in <see cref="ErasedId.OvertakenProjections"/>.
+    /// case, and lists the projections that are still behind in <see cref="ErasedId.OvertakenProjections"/>. Each projection receives a
+    /// notice through <see cref="QuorumProjectionOptions.OnErased"/>, possibly after the call has returned.
     /// </remarks>
     /// <param name="persistenceId">The persistence ID. It can begin again at sequence number 1 afterwards.</param>
     /// <param name="waitForFiles">

@@ -24,7 +24,7 @@ internal static class ExportComparison
         var before = await reader.FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext();
 
         // An erasure has already begun, so the ID can no longer be read or written, and there is nothing to compare.
-        if (before.Record.IsErasing) return null;
+        if (before.Record.IsErasing || before.Record.AwaitsRepair) return null;
         await foreach (var item in new JournalExport(router, snapshots).ReadIdAsync(persistenceId, cancellationToken).AnyContext())
             if (Identify(item) is { } stored && !exported.Contains(stored))
                 return $"{stored.Kind} {stored.Number}";

@@ -1,5 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 
@@ -53,8 +52,14 @@ internal sealed class ImportedId(IdLocation location)
     /// <summary>Whether events are missing between two of the file's events, and the journal does not have them either.</summary>
     public bool HasGap { get; set; }
 
-    /// <summary>The signature of the file's events that the journal lacks.</summary>
-    public HistorySignature Signature => field ??= new();
+    /// <summary>The tags of the file's events that the journal lacks, and null if there are any such events.</summary>
+    public HashSet<string?> NewTags => field ??= [];
+
+    /// <summary>Whether an earlier run of the same import has begun this ID, and so has already dealt with the projections.</summary>
+    public bool IsResumed => location.Record.Head < Highest && location.Record.ImportedTo == Highest;
+
+    /// <summary>Whether the ID is new to the journal, and its first events are missing.</summary>
+    public bool LacksFirstEvents => location.Record.Head == 0 && (DeletedTo > 0 || First?.Event.SequenceNr > 1);
 
     /// <summary>The sequence numbers of the ID's snapshots in the file.</summary>
     public List<long> Snapshots => field ??= [];
@@ -89,13 +94,7 @@ internal sealed class ImportedId(IdLocation location)
 /// </remarks>
 internal sealed class ImportValidator(ChainReader reader)
 {
-    /// <summary>Each persistence ID that would get events, paired with each of their tags, and with null for all events.</summary>
-    private readonly HashSet<(string Id, string? Tag)> _newTags = [];
-
     public Dictionary<string, ImportedId> Ids { get; } = [];
-
-    /// <summary>Returns the events that the import would add, grouped by persistence ID and tag.</summary>
-    public List<NewEvents> ListNewEvents() => [.. _newTags.Select(next => new NewEvents(next.Id, next.Tag, Ids[next.Id].Signature))];
 
     /// <summary>Validates the next page of lines.</summary>
     /// <exception cref="InvalidLineException">A line cannot be stored.</exception>
@@ -158,7 +157,7 @@ internal sealed class ImportValidator(ChainReader reader)
     private static bool AreEqual(StoredEvent left, StoredEvent right) => left.Timestamp == right.Timestamp
         && left.HasSameMetadata(right) && left.Payload.Bytes.AsSpan().SequenceEqual(right.Payload.Bytes);
 
-    private void Add(ExportItem item, ImportedId id)
+    private static void Add(ExportItem item, ImportedId id)
     {
         switch (item)
         {
@@ -168,8 +167,7 @@ internal sealed class ImportValidator(ChainReader reader)
                 id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
                 id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
                 id.Last = number;
-                if (number > id.Head) _newTags.UnionWith(next.Event.Tags.Append<string?>(null).Select(tag => (item.PersistenceId, tag)));
-                if (number > id.Head) id.Signature.Add(next.Event);
+                if (number > id.Head) id.NewTags.UnionWith([.. next.Event.Tags, null]);
                 if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
                 if (number == id.Head) id.WriterAtHead = next.Event.Writer;
                 id.Checksum += next.Checksum;

@@ -18,7 +18,7 @@ namespace ActorQuorum.Journals.Exports;
 /// It reads the file up to three times, and keeps a small state per persistence ID in memory:
 /// <list type="number">
 /// <item>Validate the whole file with <see cref="ImportValidator"/>.</item>
-/// <item>Stop the projections that could process an imported event twice, and flag those that would miss deleted events.</item>
+/// <item>Apply the operator's choice to the projections, with <see cref="ImportGuard"/>.</item>
 /// <item>Give each new ID a record with the sequence number that the import must reach, so that its actor cannot recover from a partial
 /// import.</item>
 /// <item>Write the events, and then the snapshots.</item>
@@ -67,14 +67,12 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     /// </summary>
     public List<string> IncompleteIds { get; } = [];
 
-    /// <summary>
-    /// The projections that were stopped until an operator decides how to continue, because they may already have processed some of the
-    /// events.
-    /// </summary>
-    public List<string> StoppedProjections { get; private set; } = [];
+    /// <summary>The operator's choice for the projections that have read the journal.</summary>
+    public ProjectionsOnImport Choice { get; init; }
 
-    /// <summary>The projections that may have missed deleted events of the imported persistence IDs.</summary>
-    public List<string> IncompleteProjections { get; private set; } = [];
+    public ImportGuard Projections => field ??= new(
+        router, Choice,
+        "If the events are new to them, pass `--projections deliver`. Otherwise pass `--projections stop`, and rebuild them");
 
     /// <summary>The persistence IDs that have snapshots, and whose events were edited in the file.</summary>
     public IEnumerable<string> EditedIds => _ids.Where(id => id.Value.IsEdited && id.Value.Snapshots.Count > 0).Select(id => id.Key);
@@ -94,22 +92,8 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         await validator.FinishAsync(cancellationToken).AnyContext();
         _ids = validator.Ids;
 
-        // If the import adds events, stop the affected projections. Every cluster lists all projections, so look for them in a cluster that
-        // the import writes to anyway. A journal without projections can then import while its other clusters are down.
-        if (_ids.Values.FirstOrDefault(id => id.Last > id.Head) is { } growing
-            && await ProjectionRegistration.ListNamesAsync(growing.Location.Part, cancellationToken).AnyContext() is [_, ..])
-        {
-            var added = validator.ListNewEvents();
-            StoppedProjections = await new ProjectionAdmin(router).StopForImportAsync(added, cancellationToken).AnyContext();
-        }
-
-        var newIds = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
-
-        // A new ID whose first events are deleted cannot deliver them to projections, so record a gap in the affected projections.
-        var truncatedIds = newIds.FindAll(id => id.Value.DeletedTo > 0 || id.Value.First?.Event.SequenceNr > 1).ConvertAll(id => id.Key);
-        if (truncatedIds.Count > 0
-            && await ProjectionRegistration.ListNamesAsync(_ids[truncatedIds[0]].Location.Part, cancellationToken).AnyContext() is [_, ..])
-            IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(truncatedIds, cancellationToken).AnyContext();
+        await ApplyChoiceAsync(cancellationToken).AnyContext();
+        var newIds = _ids.Where(id => id.Value.Head == 0 && (id.Value.Highest > 0 || id.Value.Location.Record.AwaitsRepair)).ToList();
 
         // The new IDs' slices may still be moving between clusters. Finish copying their records to the new owner (settle them), so that no
         // late copy of an old record can arrive during the import. One call covers all moved slices of a cluster, so pick one ID per
@@ -139,6 +123,27 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     {
         var missingTo = Math.Max(id.DeletedTo, id.First?.Event.SequenceNr - 1 ?? 0);
         return id.HasGap || (missingTo > id.Location.Record.Head && !id.Snapshots.Exists(number => number >= missingTo));
+    }
+
+    private async Task ApplyChoiceAsync(CancellationToken cancellationToken)
+    {
+        // Every cluster lists all projections, so look for them in a cluster that the import writes to anyway. A journal without
+        // projections can then import while its other clusters are down.
+        var growing = _ids.Where(id => id.Value.Highest > id.Value.Head && !id.Value.IsResumed).ToList();
+        if (growing.Count == 0) return;
+        if (await ProjectionRegistration.ListNamesAsync(growing[0].Value.Location.Part, cancellationToken).AnyContext() is []) return;
+        List<AddedEvents> added = [];
+        foreach (var (persistenceId, id) in growing)
+        {
+            var part = id.Location.Part;
+            var blocked = id.Location.Record.AwaitsRepair
+                ? (await new StoreReader(part.NonUrgent).GetAsync(part.Keys.Head(id.Location.Id), cancellationToken).AnyContext()).Entry
+                : null;
+            var lacksEvents = id.LacksFirstEvents && !DeletedEvents.IsOfSharding(persistenceId);
+            added.Add(new(id.NewTags.Contains, lacksEvents, blocked is null ? null : new(part, blocked.ModRevision)));
+        }
+
+        await Projections.ApplyAsync(added, cancellationToken).AnyContext();
     }
 
     private QuorumException CreateFileChangedError() => new(QuorumError.Refused, $"{Source} has changed during the import. Run it again.");

@@ -16,8 +16,10 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// <remarks>
 /// <list type="number">
 /// <item>Wait for the projections that still need the ID's events.</item>
-/// <item>Mark the ID's <see cref="IdRecord"/> as being erased in each cluster, starting with the owner.</item>
-/// <item>Delete the snapshots, events, index entries and finally the record in each cluster, ending with the owner.</item>
+/// <item>Mark the ID's <see cref="IdRecord"/> as being erased in each cluster, starting with the owner, which also leaves a notice for
+/// each projection.</item>
+/// <item>Delete the snapshots, events, index entries and finally the record in each cluster, ending with the owner. For a repair,
+/// the owner keeps a record that blocks the ID until its import.</item>
 /// <item>Optionally, wait until every member has purged the bytes from its files.</item>
 /// </list>
 /// Because the owner's record is marked first and deleted last, an interrupted erasure leaves an ID that can neither recover nor write
@@ -35,6 +37,12 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     private readonly ErasureBarrier _projections = new(router, persistenceId);
     private long _events;
     private long _snapshots;
+
+    /// <summary>For a repair, the <see cref="Repair.Tags"/> of the erased events.</summary>
+    private long _tags;
+
+    /// <summary>For a repair, the ID's owner, which keeps the ID's record. Otherwise null.</summary>
+    private JournalPart? _repairedIn;
 
     /// <summary>The snapshot store, if it has its own key prefix.</summary>
     public JournalRouter? Snapshots { get; init; }
@@ -59,11 +67,17 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var parts = await router.RunAsync(view => EraseJournalAndSnapshotsAsync(view, waitsForFiles, cancellationToken), cancellationToken)
             .AnyContext();
         var erasedAt = Scheduler.Time.GetUtcNow();
-        if (waitsForFiles) await Task.WhenAll(parts.Select(part => PurgeAsync(part, cancellationToken))).AnyContext();
+        if (waitsForFiles)
+        {
+            await _projections.WaitForNoticesAsync(router.Current!.GetOwner(_id), cancellationToken).AnyContext();
+            await Task.WhenAll(parts.Select(part => PurgeAsync(part, cancellationToken))).AnyContext();
+        }
+
         return new()
         {
             Events = _events, Snapshots = _snapshots, Clusters = [.. parts.Select(part => part.Name).Distinct()], ErasedAt = erasedAt,
             HasLeftFiles = waitsForFiles, OvertakenProjections = [.. _projections.Overtaken],
+            ProjectionsWithoutCallback = [.. _projections.WithoutCallback], PendingProjections = [.. _projections.Pending],
         };
     }
 
@@ -112,41 +126,37 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
         await new RecordMover(router).SettleSliceAsync(_id, cancellationToken).AnyContext();
         foreach (var part in chain) await _projections.WaitAsync(part, cancellationToken).AnyContext();
-        if (RequireExportedAsync is { } compare) await MarkIfExportedAsync(chain[0], compare, cancellationToken).AnyContext();
+        long? exportedAt = RequireExportedAsync is { } compare ? await CompareAsync(chain, compare, cancellationToken).AnyContext() : null;
         foreach (var part in chain)
         {
-            var step = new BeginErasureStep(_id, RequiresOwnership: part == chain[0]);
-            await part.ChangeAsync(step, cancellationToken).AnyContext();
-            await _projections.RecordErasedIdAsync(part, isRepair: RequireExportedAsync is not null, cancellationToken).AnyContext();
+            IJournalStep step = part == chain[0]
+                ? new AnnounceErasureStep(persistenceId, _id, exportedAt)
+                : new BeginErasureStep(_id, RequiresOwnership: false);
+            if (await part.ChangeAsync(step, cancellationToken).AnyContext() == ChangeResult.Outdated)
+                throw CreateConcurrentChangeError("stored more events");
         }
 
         foreach (var part in chain) await _projections.RecordOvertakenAsync(part, cancellationToken).AnyContext();
     }
 
     /// <summary>
-    /// Compares the ID with its export, and marks the owner's record by compare-and-swap. <see cref="BeginErasureStep"/> has no condition,
-    /// so it alone would also erase an event that the actor stores after the comparison.
+    /// Compares the ID with its export, and collects the tags of its events. Returns the revision that the owner's record had before.
     /// </summary>
-    private async Task MarkIfExportedAsync(JournalPart owner, Func<Task> compareAsync, CancellationToken cancellationToken)
+    private async Task<long> CompareAsync(IReadOnlyList<JournalPart> chain, Func<Task> compareAsync, CancellationToken cancellationToken)
     {
-        var (head, _) = await new StoreReader(owner.NonUrgent).GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
+        var (head, _) = await new StoreReader(chain[0].NonUrgent).GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
         await compareAsync().AnyContext();
-        if (head is null) return;
-        var mark = new TxnRequest
+
+        // An interrupted erasure has already removed some events.
+        if (head is { Value.Span: [IdRecord.ErasingFormat, ..] }) _tags = Repair.AnyTag;
+        foreach (var part in chain)
         {
-            Compare = { Txn.ModifiedAt(head.Key, head.ModRevision) },
-            Success = { Txn.Put(head.Key, Txn.Wrap((IdRecord.None with { IsErasing = true }).Encode())) },
-        };
-        try
-        {
-            if (!(await owner.NonUrgent.CommitAsync(mark, cancellationToken).AnyContext()).Response.Succeeded)
-                throw CreateConcurrentChangeError("stored more events");
+            var pages = new EventReader(new(part.NonUrgent), _keys).ReadAsync(_id, 1, long.MaxValue, cancellationToken);
+            await foreach (var tag in pages.SelectMany(page => page.SelectMany(next => next.Tags).Distinct()).AnyContext())
+                _tags |= Repair.Hash(tag);
         }
-        catch (QuorumException e) when (e.Error == QuorumError.NoSpace)
-        {
-            // A full journal must not prevent an erasure, and it rejects the actor's events too.
-            await compareAsync().AnyContext();
-        }
+
+        return head?.ModRevision ?? 0;
     }
 
     /// <summary>Erases the oldest cluster first, so that the owner's marked record blocks the ID until the last step.</summary>
@@ -154,7 +164,11 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     {
         if (EraseExternalSnapshotsAsync is { } erase) await erase().AnyContext();
         var chain = view.GetChain(_id).Reverse().ToList();
+        _repairedIn = RequireExportedAsync is null ? null : chain[^1];
         foreach (var part in chain) await EraseAsync(part, searchesIndexes, cancellationToken).AnyContext();
+        if (_repairedIn is not null
+            && await _repairedIn.ChangeAsync(new AwaitRepairStep(_id, _tags), cancellationToken).AnyContext() != ChangeResult.Done)
+            throw CreateConcurrentChangeError("been erased for good");
         await ConfirmAsync(view, chain[^1], cancellationToken).AnyContext();
         return chain;
     }
@@ -243,16 +257,14 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         }
 
         await RetainedEvents.EraseAsync(part, _id, revision, cancellationToken).AnyContext();
+        await ErasureBarrier.DeleteStoredHashesAsync(part, cancellationToken).AnyContext();
         if (searchesIndexes) await new OrphanedIndexEntryEraser(part, _id).EraseAsync(revision, cancellationToken).AnyContext();
         var last = new TxnRequest
         {
             Compare = { unchanged },
-            Success =
-            {
-                Txn.Delete(_keys.Records(_id, 0)), Txn.Delete(_keys.Head(_id)), Txn.Delete(_keys.Id(_id)), Txn.Delete(
-                    _keys.DeleteMarkerKey(_id)),
-            },
+            Success = { Txn.Delete(_keys.Records(_id, 0)), Txn.Delete(_keys.Id(_id)), Txn.Delete(_keys.DeleteMarkerKey(_id)) },
         };
+        if (part != _repairedIn) last.Success.Add(Txn.Delete(_keys.Head(_id)));
         _events += events;
         if (!(await part.NonUrgent.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
             throw CreateConcurrentChangeError("stored more events");

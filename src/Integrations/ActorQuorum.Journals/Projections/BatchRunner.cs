@@ -1,3 +1,4 @@
+using System.Data.Common;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
@@ -48,19 +49,23 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 
     public int Size { get; private set; } = plan.BatchSize;
 
+    /// <summary>Called when a batch exceeds its time limit, because a handler that ignores its token may never return.</summary>
+    public Action<TimeoutException> TimedOut { get; init; } = _ => { };
+
     /// <summary>Handles and commits one batch. Returns false if the caller must retry the events in smaller batches.</summary>
-    /// <param name="events">The events to handle.</param>
+    /// <param name="events">The events to handle, or one erasure notice.</param>
+    /// <param name="isReplay">Whether the projection had passed the events before it was rewound.</param>
     /// <param name="offsets">The worker's stored offsets.</param>
     /// <param name="positions">The positions after the events, which the commit stores.</param>
     /// <param name="abort">Cancels the batch.</param>
     public async Task<bool> TryRunAsync(
-        List<FoundEvent> events, WorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
+        List<FoundEvent> events, bool isReplay, IWorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
     {
         var isCommitted = false;
         Running.Begin(events);
         try
         {
-            return isCommitted = await TryCommitAsync(events, offsets, positions, abort).AnyContext();
+            return isCommitted = await TryCommitAsync(events, isReplay, offsets, positions, abort).AnyContext();
         }
         finally
         {
@@ -69,28 +74,29 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     }
 
     private async Task<bool> TryCommitAsync(
-        List<FoundEvent> events, WorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
+        List<FoundEvent> events, bool isReplay, IWorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
     {
         var startedAt = Scheduler.Time.GetTimestamp();
         var backoff = Backoff.Quick();
+        var isHandled = false;
+        var mustSplit = false;
         for (var attempt = 1; attempt <= 2 || Scheduler.Time.GetElapsedTime(startedAt) < s_conflictRetryTimeout; attempt++)
         {
-            var writes = new StoreTransaction();
-            var readDetector = new PendingWriteReadDetector(writes, plan.IsInActor);
-            await readDetector.ObserveAsync(plan.Store, () => HandleAsync(events, writes, abort)).AnyContext();
-
-            // IsFound means that the handler has read a key that its uncommitted transaction writes, so the read was stale. IsSuspected
-            // means that an actor has made such a read, possibly for the handler.
-            if (readDetector.IsFound && events.Count > 1) return Shrink(events);
-            if (readDetector.IsFound) WarnOnce(ReadAfterWriteWarning);
-            if (readDetector.IsSuspected && events.Count > 1) WarnOnce(ActorReadWarning);
             try
             {
-                if (await offsets.TryCommitAsync(writes, positions, abort).AnyContext()) return Grow();
+                isHandled = false;
+                if (await offsets.TryCommitAsync(FillAsync, positions, abort).AnyContext()) return Grow();
+                if (mustSplit) return Shrink(events);
             }
-            catch (QuorumException e) when (events.Count > 1 && e.Error is QuorumError.Refused or QuorumError.TooLarge)
+            catch (QuorumException e) when (isHandled && events.Count > 1 && e.Error is QuorumError.Refused or QuorumError.TooLarge)
             {
                 return Shrink(events);
+            }
+            catch (DbException) when (isHandled)
+            {
+                // A deferred constraint fails only at the commit.
+                Shrink(events);
+                throw;
             }
 
             await Task.Delay(backoff.Next(), Scheduler.Time, abort).AnyContext();
@@ -98,21 +104,50 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 
         Shrink(events);
         throw new QuorumException(QuorumError.Refused, "a condition of the handler's transaction stays false");
+
+        async Task<bool> FillAsync(StoreTransaction writes, DbTransaction? sql)
+        {
+            var call = new HandlerCall(slices, events, writes, abort) { DbTransaction = sql, IsReplay = isReplay };
+            var readDetector = new PendingWriteReadDetector(writes, plan.IsInActor);
+            await readDetector.ObserveAsync(plan.Store, () => HandleAsync(call)).AnyContext();
+            isHandled = true;
+
+            // IsFound means that the handler has read a key that its uncommitted transaction writes, so the read was stale. IsSuspected
+            // means that an actor has made such a read, possibly for the handler.
+            mustSplit = readDetector.IsFound && events.Count > 1;
+            if (mustSplit) return false;
+            if (readDetector.IsFound) WarnOnce(ReadAfterWriteWarning);
+            if (readDetector.IsSuspected && events.Count > 1) WarnOnce(ActorReadWarning);
+            return true;
+        }
     }
 
-    private async Task HandleAsync(List<FoundEvent> events, StoreTransaction writes, CancellationToken abort)
+    /// <summary>
+    /// Calls the handler with a time limit. It waits for the handler even beyond that limit, because a retry beside it could reorder the
+    /// handler's effects.
+    /// </summary>
+    private async Task HandleAsync(HandlerCall call)
     {
+        if (call.Events.Count == 0 || (call.Events[0].IsNotice ? plan.HandleErasureAsync : plan.HandleAsync) is not { } handle) return;
         s_current.Value = Running;
+        using var limit = new CancellationTokenSource(plan.HandlerTimeout, Scheduler.Time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(call.Stop, limit.Token);
+        using var report = limit.Token.Register(() => TimedOut(CreateTimeoutError(cause: null)));
         try
         {
-            if (events.Count > 0) await plan.HandleAsync(slices, events, writes, abort).AnyContext();
+            await handle(call with { Stop = stop.Token }).AnyContext();
         }
-        catch
+        catch (Exception e)
         {
-            Shrink(events);
+            Shrink(call.Events);
+            if (limit.IsCancellationRequested) throw CreateTimeoutError(e);
             throw;
         }
     }
+
+    private TimeoutException CreateTimeoutError(Exception? cause) => new(
+        FormattableString.Invariant($"the handler is cancelled after its HandlerTimeout of {plan.HandlerTimeout.TotalSeconds} s"),
+        cause);
 
     private void WarnOnce(string text)
     {
@@ -122,7 +157,7 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     /// <summary>
     /// Halves the batch size. Always returns false, which is the result of <see cref="TryRunAsync"/> for a batch that must be retried.
     /// </summary>
-    private bool Shrink(List<FoundEvent> failed)
+    private bool Shrink(IReadOnlyList<FoundEvent> failed)
     {
         Size = Math.Max(1, failed.Count / 2);
         _successes = 0;

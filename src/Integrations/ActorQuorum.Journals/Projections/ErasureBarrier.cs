@@ -3,6 +3,8 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Journal.Slots;
 
 namespace ActorQuorum.Journals.Projections;
 
@@ -16,6 +18,8 @@ namespace ActorQuorum.Journals.Projections;
 /// cancelling the wait does no harm.</item>
 /// <item>Once the ID accepts no more events, and before any are deleted, <see cref="RecordOvertakenAsync"/> records a defect for each
 /// projection that is still behind, so that an operator learns that its read model may be wrong.</item>
+/// <item>The erasure's first command leaves each projection a notice. <see cref="WaitForNoticesAsync"/> waits until they are gone, because
+/// they contain the ID.</item>
 /// </list>
 /// <para>Terms:</para>
 /// <list type="bullet">
@@ -41,11 +45,22 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     private readonly RunningBatch? _callingBatch =
         BatchRunner.Current?.Plan.Journal.Keys.Prefix == router.Keys.Prefix ? BatchRunner.Current : null;
 
-    /// <summary>The ID's record in each cluster just before the erasure has overwritten it, by the cluster's name.</summary>
-    private readonly Dictionary<string, KeyValue?> _records = [];
-
     /// <summary>The names of the projections that had not handled all events when they were erased.</summary>
     public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The names of the projections that may have data of the ID, and have no callback for the notice.</summary>
+    public SortedSet<string> WithoutCallback { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The names of the projections that had not passed their notice when <see cref="WaitForNoticesAsync"/> ended.</summary>
+    public SortedSet<string> Pending { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Deletes the hashes of erased IDs (key kind 'f'), which stored data can contain and nothing reads.</summary>
+    public static async Task DeleteStoredHashesAsync(JournalPart part, CancellationToken stop)
+    {
+        var hashes = PersistenceKeys.WithPrefix(part.Keys.Key('f'));
+        if (await new StoreReader(part.NonUrgent).FindFirstAsync(hashes, stop).AnyContext() is not null)
+            await part.NonUrgent.CommitAsync(new TxnRequest { Success = { Txn.Delete(hashes) } }, stop).AnyContext();
+    }
 
     public async Task WaitAsync(JournalPart part, CancellationToken stop)
     {
@@ -68,25 +83,33 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             }
         }
 
-        if (projections.Count > 0)
-            (_records[part.Name], _) = await new StoreReader(part.NonUrgent).GetAsync(part.Keys.Head(_id), stop).AnyContext();
+        if (projections.Count == 0) return;
+
+        // The tags of deleted events are unknown, so any projection may have handled them.
+        var (head, _) = await new StoreReader(part.NonUrgent).GetAsync(part.Keys.Head(_id), stop).AnyContext();
+        var concerned = projections.Where(next => next.Last > 0 || DeletedEvents.AreIn(head)).Select(next => next.Stored);
+        WithoutCallback.UnionWith(concerned.Where(stored => stored.HandlesErasuresSince == 0).Select(stored => stored.Name));
     }
 
-    /// <summary>
-    /// Records an erasure that has just begun, so that importing its events again stops the projections that have seen them.
-    /// </summary>
-    public async Task RecordErasedIdAsync(JournalPart part, bool isRepair, CancellationToken stop)
+    /// <summary>Gives the running projections another 15 seconds to pass their notices in the ID's owner.</summary>
+    public async Task WaitForNoticesAsync(JournalPart owner, CancellationToken stop)
     {
-        if (!_records.Remove(part.Name, out var record) || record is null) return;
-        if (!isRepair)
+        var startedAt = Scheduler.Time.GetTimestamp();
+        foreach (var listed in await ProjectionRegistration.ListAsync(owner, stop).AnyContext())
         {
-            await ErasedIdFilter.AddAsync(part, _id, record, stop).AnyContext();
-            return;
-        }
+            while (await new RetainedEvents(owner, listed.Name).FindLastAsync(_id, stop, SlotKeys.NoticeLetter).AnyContext() != 0)
+            {
+                var canPass = listed.Halt == Halt.None && listed.Name != _callingBatch?.Plan.Name
+                    && (await ProjectionProgress.ReadAsync(router, listed, stop).AnyContext()).IsRunning;
+                if (!canPass || Scheduler.Time.GetElapsedTime(startedAt) >= s_maxWait)
+                {
+                    Pending.Add(listed.Name);
+                    break;
+                }
 
-        // A repair can bring the events back in any form. Without an origin, every matching import stops the projection.
-        foreach (var stored in await ProjectionRegistration.ListAsync(part, stop).AnyContext())
-            await ProjectionRegistration.ChangeAsync(part, stored.Name, current => current with { Origin = default }, stop).AnyContext();
+                await Task.Delay(s_pollInterval, Scheduler.Time, stop).AnyContext();
+            }
+        }
     }
 
     /// <summary>
@@ -101,13 +124,10 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             var holder = batches.FirstOrDefault(batch => batch.Contains(persistenceId, last));
 
             // A running batch that already holds the event can still handle it. Leave a marker, which becomes a defect only if that batch
-            // fails. A caller outside a handler is still told, because the batch can write the ID's data after the erasure has returned.
-            if (holder is not null && await holder.TryMarkErasedAsync(part, persistenceId, last, stop).AnyContext())
-            {
-                if (_callingBatch is null) Overtaken.Add(stored.Name);
-                continue;
-            }
-
+            // fails. The batch can write the ID's data after the erasure has returned, which is harmless only if a callback for the notice
+            // follows, or if a handler has asked for the erasure.
+            var isHarmless = _callingBatch is not null || stored.HandlesErasuresSince != 0;
+            if (isHarmless && holder is not null && await holder.TryMarkErasedAsync(part, persistenceId, last, stop).AnyContext()) continue;
             if (!(await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot.Needs(_id, last)) continue;
             Overtaken.Add(stored.Name);
             await ProjectionRegistration.ChangeAsync(
@@ -145,7 +165,7 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             var retained = new RetainedEvents(stored.Part, stored.Name);
             var last = await retained.FindLastAsync(_id, stop).AnyContext();
             var copies = await retained.ReadAsync(reader, SliceRange.All, last - 1, last, stop).AnyContext();
-            return copies.FindLast(found => Matches(found.Event, stored)).Offset;
+            return copies.FindLast(found => !found.IsNotice && Matches(found.Event, stored)).Offset;
         }
         catch (InvalidDataException)
         {

@@ -34,7 +34,7 @@ internal sealed class LostOffsets(JournalRouter journal)
     /// Rewinds each of a worker's lost offsets in <paramref name="cluster"/>, and stores the result. An offset that cannot be rewound is
     /// left unchanged.
     /// </summary>
-    public async Task RewindAsync(WorkerOffsets offsets, int cluster, CancellationToken stop)
+    public async Task RewindAsync(IWorkerOffsets offsets, int cluster, CancellationToken stop)
     {
         List<JournalPosition> rewound = [];
         foreach (var position in offsets.Positions)
@@ -43,8 +43,8 @@ internal sealed class LostOffsets(JournalRouter journal)
             rewound.Add(loss is not null && CanResume(loss) ? position.With(cluster, loss.ResumeOffset) : position);
         }
 
-        // The first argument is an empty transaction, because no handler writes accompany the new offsets.
-        await offsets.TryCommitAsync(new(), rewound, stop).AnyContext();
+        await offsets.TryCommitAsync((_, _) => Task.FromResult(true), rewound, stop).AnyContext();
+        await offsets.OnIdleAsync(stop).AnyContext();
     }
 
     /// <summary>

@@ -1,9 +1,6 @@
-using System.Runtime.CompilerServices;
-using ActorQuorum.Commands;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Journal.Slots;
 
 namespace ActorQuorum.Journals.Projections;
@@ -12,6 +9,10 @@ namespace ActorQuorum.Journals.Projections;
 /// <param name="Clusters">The projection's registration in each cluster.</param>
 /// <param name="Next">The oldest event that the projection has not handled, or null.</param>
 internal sealed record ProjectionReport(ProjectionRegistration[] Clusters, FoundEvent? Next);
+
+/// <summary>A query that an operator names.</summary>
+/// <param name="Tag">The tag, or null for all events.</param>
+internal sealed record QueryChoice(string? Tag);
 
 /// <summary>Implements <c>aq journal projections</c>: lists, stops, repositions and removes the projections of a journal.</summary>
 /// <remarks>
@@ -32,7 +33,6 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 {
     private const int MaxSkipped = 100;
     private const int MaxSearchedEvents = 100_000;
-    private const int FirstPageIds = 32;
 
     public async Task<List<string>> ListNamesAsync(CancellationToken cancellationToken)
     {
@@ -53,7 +53,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         var clusters = await ReadAsync(name, cancellationToken).AnyContext();
         List<FoundEvent> next = [];
         foreach (var stored in clusters)
-            await foreach (var found in ReadUnhandledAsync(stored, cancellationToken).Take(1).AnyContext())
+            await foreach (var found in ProjectionProgress.ReadUnhandledAsync(stored, id: null, cancellationToken).Take(1).AnyContext())
                 next.Add(found);
         return new(clusters, next.Count == 0 ? null : next.MinBy(found => found.Event.Timestamp));
     }
@@ -64,16 +64,17 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     public Task StopAsync(string name, CancellationToken cancellationToken) =>
         ChangeAsync(name, (stored, _) => Stop(stored, Halt.ByOperator), cancellationToken);
 
-    /// <summary>Orders a projection to resume from <paramref name="target"/>, or from its current position if that is null.</summary>
-    public async Task OrderAsync(string name, JournalPosition? target, CancellationToken cancellationToken)
+    /// <summary>Orders a projection to resume.</summary>
+    /// <param name="name">The projection's name.</param>
+    /// <param name="target">The position to resume from, or null for the current one.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <param name="query">The query that is meant from now on, or null to keep the registered one.</param>
+    public async Task OrderAsync(string name, JournalPosition? target, CancellationToken cancellationToken, QueryChoice? query = null)
     {
         if (target is not null) await RequireIssuedAsync(target, cancellationToken).AnyContext();
         var order = (long)Scheduler.NewId();
-
-        // A new name can take over the read model of another projection, including the events that the journal has lost since.
-        var mayInheritLostEvents = await MayAnyContainLostEventsAsync(cancellationToken).AnyContext();
+        var lacksEvents = target == JournalPosition.Start && await HasDeletedEventsAsync(cancellationToken).AnyContext();
         await ChangeAsync(name, Order, cancellationToken).AnyContext();
-        if (target == JournalPosition.Start) await ClearErasureFiltersAsync(name, cancellationToken).AnyContext();
 
         ProjectionRegistration Order(ProjectionRegistration stored, int cluster)
         {
@@ -84,21 +85,19 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             // There are two exceptions for an order without a target, because the operator may not know of these problems: resuming any
             // stopped projection does not acknowledge the losses, and resuming after an operator's own stop does not clear the defects.
             if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Counters.Losses };
-            if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None, ErasedInBatches = [] };
+            if (target is not null || stored.Halt != Halt.ByOperator)
+                next = next with { Defects = lacksEvents ? Defects.LacksDeletedEvents : Defects.None, ErasedInBatches = [] };
+            if (query is not null) next = next with { HasQuery = true, Slot = next.Slot with { Tag = query.Tag } };
 
-            // Record the Raft cluster ID and the erasure count from which the read model starts.
-            if (!stored.Exists && !mayInheritLostEvents) next = next with { Origin = (stored.RaftId, 0) };
-
-            // The slot tells the cluster which deleted events to retain, and a limit of zero means that it is inactive. Retain all deleted
-            // events until the application reports its query and its limit.
+            // The slot tells the cluster which deleted events to retain, and a limit of zero means that it is inactive. Use the default
+            // until the application reports its limit.
             if (stored.Slot.MaxKeptBytes == 0)
-                next = next with { Slot = stored.Slot with { Tag = null, MaxKeptBytes = ProjectionPlan.DefaultMaxKeptBytes } };
+                next = next with { Slot = next.Slot with { MaxKeptBytes = ProjectionPlan.DefaultMaxKeptBytes } };
 
             // Keep the target of a pending order, because its operator may already have emptied the read model.
             if (target is null) return next with { Order = order, Target = stored.OrderedIn == stored.RaftId ? stored.Target : null };
             var slot = next.Slot with { Positions = ProjectionSlot.At(target.GetOffset(cluster)) };
-            next = next with { Order = order, Target = target, Slot = slot, RetainedErasures = 0 };
-            return target == JournalPosition.Start ? next with { Origin = (stored.RaftId, stored.Counters.Erasures), Skipped = [] } : next;
+            return next with { Order = order, Target = target, Slot = slot, Skipped = target == JournalPosition.Start ? [] : next.Skipped };
         }
     }
 
@@ -111,20 +110,12 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         return new(SliceRange.All, PassedMoves: 0, [.. (await Task.WhenAll(ends).AnyContext()).Select(end => end.Issued.Last)]);
     }
 
-    /// <summary>
-    /// Whether any events have been deleted, so that a rebuild would miss them. This can read the records of all persistence IDs.
-    /// </summary>
+    /// <summary>Whether any events have been deleted, so that a rebuild would miss them.</summary>
     public async Task<bool> HasDeletedEventsAsync(CancellationToken cancellationToken)
     {
-        // The key kind 'h' holds one record per persistence ID.
-        var heads = PersistenceKeys.WithPrefix(router.Keys.Key('h'));
         foreach (var part in (await router.RequireAllAsync(cancellationToken).AnyContext()).Parts)
-        {
-            await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(heads, FirstPageIds, cancellationToken).AnyContext())
-                if (page.Any(head => IdRecord.Decode(head).DeletedTo > 0))
-                    return true;
-        }
-
+            if (await DeletedEvents.ExistAsync(part, cancellationToken).AnyContext())
+                return true;
         return false;
     }
 
@@ -132,7 +123,8 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     {
         foreach (var stored in await ReadAsync(name, cancellationToken).AnyContext())
         {
-            await foreach (var found in ReadUnhandledAsync(stored, cancellationToken).Take(MaxSearchedEvents).AnyContext())
+            var unhandled = ProjectionProgress.ReadUnhandledAsync(stored, id: null, cancellationToken);
+            await foreach (var found in unhandled.Take(MaxSearchedEvents).AnyContext())
             {
                 if (found.PersistenceId != persistenceId || found.Event.SequenceNr != sequenceNr) continue;
                 await ProjectionRegistration.ChangeAsync(stored.Part, name, Skip, cancellationToken).AnyContext();
@@ -154,82 +146,19 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     {
         await ChangeAsync(name, Remove, cancellationToken).AnyContext();
         foreach (var part in router.Current!.Parts) await new RetainedEvents(part, name).ReleaseAllAsync(cancellationToken).AnyContext();
-        await ClearErasureFiltersAsync(name, cancellationToken).AnyContext();
 
         static ProjectionRegistration Remove(ProjectionRegistration stored, int cluster) => stored with
         {
-            Halt = Halt.Removed, OrderedIn = 0, OffsetsIn = 0, Origin = default, Slot = stored.Slot with { MaxKeptBytes = 0 },
+            Halt = Halt.Removed, OrderedIn = 0, OffsetsIn = 0, Slot = stored.Slot with { MaxKeptBytes = 0 },
         };
     }
 
-    /// <summary>Stops the projections that may already have handled some of an import's events, and returns their names.</summary>
-    public Task<List<string>> StopForImportAsync(IReadOnlyCollection<NewEvents> events, CancellationToken cancellationToken)
-    {
-        return ChangeAffectedAsync(MayHaveHandledAsync, stored => Stop(stored, Halt.AfterImport), cancellationToken);
+    /// <summary>Stops a projection because an import may repeat events that it has handled.</summary>
+    public Task StopForImportAsync(string name, CancellationToken cancellationToken) =>
+        ChangeAsync(name, (stored, _) => Stop(stored, Halt.AfterImport), cancellationToken);
 
-        async Task<bool> MayHaveHandledAsync(ProjectionRegistration stored)
-        {
-            var selected = events.Where(next => next.Tag == stored.Slot.Tag).ToList();
-            if (selected.Count == 0) return false;
-            if (await RollbackGuard.MayBeUnnoticedAsync(router, stored, cancellationToken).AnyContext()) return true;
-            return selected.Exists((await ErasedIdFilter.ReadAsync(stored, cancellationToken).AnyContext()).MayContain);
-        }
-    }
-
-    /// <summary>
-    /// Flags the projections that may never see some events of <paramref name="ids"/>, and returns their names. The import lacks the
-    /// deleted events of those IDs, and an erasure has removed the copies that were retained for the projection. Setting the accepted
-    /// losses to -1 makes the projection report a gap.
-    /// </summary>
-    public Task<List<string>> MarkGapsAsync(IReadOnlyCollection<string> ids, CancellationToken cancellationToken) => ChangeAffectedAsync(
-        async stored => stored.RetainedErasures > 0
-            && ids.Any((await ErasedIdFilter.ReadAsync(stored, cancellationToken).AnyContext()).MayContain),
-        stored => stored with { AcceptedLosses = -1 }, cancellationToken);
-
-    /// <summary>Changes each projection that is affected in one of its clusters. Returns their names.</summary>
-    private async Task<List<string>> ChangeAffectedAsync(
-        Func<ProjectionRegistration, Task<bool>> isAffectedAsync, Func<ProjectionRegistration, ProjectionRegistration> change,
-        CancellationToken cancellationToken)
-    {
-        List<string> changed = [];
-        foreach (var name in await ListNamesAsync(cancellationToken).AnyContext())
-        {
-            foreach (var stored in await ReadAsync(name, cancellationToken).AnyContext())
-            {
-                if (stored is not { Exists: true, Halt: not Halt.Removed } || !await isAffectedAsync(stored).AnyContext()) continue;
-                await ChangeAsync(name, (current, _) => change(current), cancellationToken).AnyContext();
-                changed.Add(name);
-                break;
-            }
-        }
-
-        return changed;
-    }
-
-    private async Task<bool> MayAnyContainLostEventsAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            foreach (var name in await ListNamesAsync(cancellationToken).AnyContext())
-            {
-                var clusters = await ReadAsync(name, cancellationToken).AnyContext();
-                if (clusters.Any(stored => stored is { Exists: true, MayContainLostEvents: true })) return true;
-            }
-
-            return false;
-        }
-        catch (InvalidDataException)
-        {
-            // Another projection's corrupt registration must not prevent an order.
-            return true;
-        }
-    }
-
-    private async Task ClearErasureFiltersAsync(string name, CancellationToken cancellationToken)
-    {
-        foreach (var stored in await ReadAsync(name, cancellationToken).AnyContext())
-            await ErasedIdFilter.ClearAsync(stored, cancellationToken).AnyContext();
-    }
+    public Task AddDefectAsync(string name, Defects defect, CancellationToken cancellationToken) =>
+        ChangeAsync(name, (stored, _) => stored with { Defects = stored.Defects | defect }, cancellationToken);
 
     /// <summary>
     /// Marks a registration as stopped. A more serious reason (a higher <see cref="Halt"/> value) is kept, so that an operator's stop does
@@ -239,26 +168,6 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     {
         Halt = reason > stored.Halt ? reason : stored.Halt, IsIdle = stored.IsIdle && stored.Halt != Halt.None, Problem = "",
     };
-
-    private static async IAsyncEnumerable<FoundEvent> ReadUnhandledAsync(
-        ProjectionRegistration stored, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        var (part, name, slot) = stored;
-        var queries = new JournalQueries(part.NonUrgent, part.Keys, isLive: false)
-        {
-            EntryFilter = entry => slot.Needs(entry.Id, entry.LastOffset),
-            ReadRetainedEvents = (after, last, token) => new RetainedEvents(part, name)
-                .ReadAsync(new(part.NonUrgent), SliceRange.All, after, last, token),
-        };
-        var (issued, _) = await queries.ReadOffsetsAsync(cancellationToken).AnyContext();
-        var start = slot.Positions.Min(slices => slices.Offset);
-
-        // If a restore has lost the projection's offset, continue after the last offset that survived that restore.
-        if (!issued.Contains(start)) start = issued.FindEndOfEra(start);
-        await foreach (var page in queries.ByTagAsync(slot.Tag, start, cancellationToken).AnyContext())
-            foreach (var found in page.Where(found => slot.Needs(KeyName.Of(found.PersistenceId), found.Offset)))
-                yield return found;
-    }
 
     private async Task RequireIssuedAsync(JournalPosition target, CancellationToken cancellationToken)
     {

@@ -14,11 +14,8 @@ namespace ActorQuorum.Journals.Projections;
 /// </summary>
 internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string Problem)
 {
-    /// <summary>
-    /// The process's <see cref="ProjectionPlan.QueryId"/>. It is empty for a process that does not name its query, which stops if the
-    /// registered tag changes.
-    /// </summary>
-    public string QueryId { get; init; } = "";
+    /// <summary>Whether the process has a callback for erasure notices.</summary>
+    public bool HandlesErasures { get; init; }
 
     /// <summary>The lease that the stored claim is attached to.</summary>
     public long Lease { get; init; }
@@ -66,7 +63,7 @@ internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
 internal sealed class ProjectionFolder
 {
     private const int MaxProblemLength = 2000;
-    private const string QueryMarker = " query=";
+    private const string ErasuresMarker = " erasures";
 
     private const string NewAfterRestoreWarning =
         "It is new to a journal that was once restored. If it ran before that restore, rebuild its read model, which may contain lost "
@@ -116,22 +113,16 @@ internal sealed class ProjectionFolder
     public bool IsIdle => AllProcessesHaveClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
 
     /// <summary>
-    /// Whether the cluster has started from copied data directories since the offsets were last stored. A restore from a backup also skips
-    /// revisions, but does not count, because it changes the Raft cluster ID.
+    /// Whether the cluster has started from copied data directories since the offsets or the source were last stored. A restore from a
+    /// backup also skips revisions, but does not count, because it changes the Raft cluster ID.
     /// </summary>
     public bool HasStartedFromCopies => Source?.RaftId == RaftId
-        && _revision - GetEntries(OffsetPrefix).Select(entry => entry.ModRevision).DefaultIfEmpty(_revision).Max()
-            > ProjectionRegistration.MinSkippedRevisions;
+        && _revision - GetEntries(OffsetPrefix).Concat(GetEntries(SourceKey)).Max(entry => entry.ModRevision)
+            > OffsetIssuer.MinSkippedRevisions;
 
     private string ClaimPrefix => $"{Path}running/";
 
     private string SourceKey => $"{Path}source";
-
-    /// <summary>Whether a replica runs the query with this tag. A replica that does not name its query is assumed to run it.</summary>
-    public bool HasReplicaOf(string? tag) => Claims.Exists(claim => claim.QueryId is "" || claim.QueryId == ProjectionPlan.GetQueryId(tag));
-
-    /// <summary>Whether a replica runs another query than the one with this tag, or does not name its query.</summary>
-    public bool HasReplicaOfOtherThan(string? tag) => Claims.Exists(claim => claim.QueryId != ProjectionPlan.GetQueryId(tag));
 
     /// <summary>
     /// Reads a projection's keys, creating its source if needed. The first journal that uses a name gets that name's folder, and each
@@ -191,6 +182,21 @@ internal sealed class ProjectionFolder
     /// <exception cref="InvalidDataException">The offsets are corrupt.</exception>
     public List<JournalPosition> ReadPositions() => WorkerOffsets.Read(OffsetPrefix, GetEntries(OffsetPrefix));
 
+    /// <summary>
+    /// Returns no positions if the offsets are corrupt. The workers report that, and an operator must still be able to replace them.
+    /// </summary>
+    public List<JournalPosition> TryReadPositions()
+    {
+        try
+        {
+            return ReadPositions();
+        }
+        catch (InvalidDataException)
+        {
+            return [];
+        }
+    }
+
     /// <inheritdoc cref="ReadPositions"/>
     /// <summary>Returns how far each range of slices has been handled in one cluster.</summary>
     public List<SliceRangeOffset> ReadHandledOffsets(int cluster) =>
@@ -223,7 +229,7 @@ internal sealed class ProjectionFolder
         TryCommitAsync(new StoreTransaction().Put(ClaimPrefix + claim.Id, Encode(claim), lease), stop);
 
     private static Bytes Encode(ProcessClaim claim) => Encoding.UTF8.GetBytes(
-        $"{string.Join(' ', claim.Slices.OrderBy(own => own.First))}{QueryMarker}{claim.QueryId}\n"
+        $"{string.Join(' ', claim.Slices.OrderBy(own => own.First))}{(claim.HandlesErasures ? ErasuresMarker : "")}\n"
         + claim.Problem[..Math.Min(claim.Problem.Length, MaxProblemLength)]);
 
     private static long ReadNumber(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : 0;
@@ -253,7 +259,7 @@ internal sealed class ProjectionFolder
             // Each restore starts a new era (a separate range of offsets), so several eras show an earlier restore. An era with marker zero
             // only holds the writes of plain transactions, and does not count.
             var wasRestored = issued.ClusterId == RaftId && issued.Eras.Count(era => era.Marker != 0) > 1;
-            if (wasRestored && !plan.ContinuesAfterRestore) plan.Failed?.Invoke(new(NewAfterRestoreWarning));
+            if (wasRestored && plan is { ContinuesAfterRestore: false, Database: null }) plan.Failed?.Invoke(new(NewAfterRestoreWarning));
             if (issued.ClusterId != 0) return issued.ClusterId;
         }
 
@@ -283,7 +289,7 @@ internal sealed class ProjectionFolder
         var slices = lines[0].Split(' ').Select(range => JournalPosition.Parse($"{range}:0:0")?.Slices).OfType<SliceRange>();
         return new(entry.Key.ToString()[ClaimPrefix.Length..], [.. slices], lines.ElementAtOrDefault(1) ?? "")
         {
-            QueryId = lines[0].Split(QueryMarker).ElementAtOrDefault(1) ?? "",
+            HandlesErasures = lines[0].EndsWith(ErasuresMarker, StringComparison.Ordinal),
             Lease = entry.Lease,
         };
     }

@@ -1,4 +1,4 @@
-using ActorQuorum.Commands;
+using System.Data.Common;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Stores;
 
@@ -12,12 +12,9 @@ namespace ActorQuorum.Journals.Projections;
 /// <param name="Journal">The journal that the projection reads.</param>
 /// <param name="Store">The store that holds the projection's offsets.</param>
 /// <param name="Tag">The tag that selects the events, or null for all events.</param>
-/// <param name="HandleAsync">
-/// The handler. It receives a batch of events, and can add writes to the transaction that stores their offset.
-/// </param>
+/// <param name="HandleAsync">The handler, which receives a batch of events.</param>
 internal sealed record ProjectionPlan(
-    string Name, JournalRouter Journal, QuorumStore Store, string? Tag,
-    Func<SliceRange, IReadOnlyList<FoundEvent>, StoreTransaction, CancellationToken, Task> HandleAsync)
+    string Name, JournalRouter Journal, QuorumStore Store, string? Tag, Func<HandlerCall, Task> HandleAsync)
 {
     public const string Root = "akka-projections/";
     public const long DefaultMaxKeptBytes = 64 << 20;
@@ -25,7 +22,26 @@ internal sealed record ProjectionPlan(
     /// <summary>How long a stopping worker may take to finish its batch before the handler's token is cancelled.</summary>
     public static readonly TimeSpan StopGracePeriod = TimeSpan.FromSeconds(20);
 
+    public static readonly TimeSpan DefaultHandlerTimeout = TimeSpan.FromMinutes(1);
+
     public int BatchSize { get; init; } = 32;
+
+    /// <summary>Receives one erasure notice. Without it, the projection passes notices.</summary>
+    public Func<HandlerCall, Task>? HandleErasureAsync { get; init; }
+
+    /// <summary>The read model's database if the offsets are committed there, or null.</summary>
+    public DbDataSource? Database { get; init; }
+
+    /// <summary>A replica whose version is above the registered one makes its query the registered one.</summary>
+    public int Version { get; init; }
+
+    /// <summary>Whether the read model is right without the events that were deleted before the projection could read them.</summary>
+    public bool AcceptsDeletedEvents { get; init; }
+
+    public TimeSpan HandlerTimeout { get; init; } = DefaultHandlerTimeout;
+
+    /// <summary>Wakes the idle workers of this process, so that they look for notices and check their database.</summary>
+    public WakeSignal Wake { get; } = new();
 
     /// <summary>How many bytes of deleted events each cluster retains until the projection has handled them.</summary>
     public long MaxKeptBytes { get; init; } = DefaultMaxKeptBytes;
@@ -53,12 +69,21 @@ internal sealed record ProjectionPlan(
     /// <summary>The lease under which the process has claimed a worker's slices.</summary>
     public long Lease { get; init; }
 
-    /// <summary>Identifies the query in this process's claim.</summary>
-    public string QueryId => GetQueryId(Tag);
-
-    public static string GetQueryId(string? tag) => tag is null ? "all" : Convert.ToHexStringLower(KeyName.Of(tag).Span);
-
     public Remedies Remedies => new(Name, Journal.Keys.Prefix);
+}
+
+/// <summary>The arguments of one call of a projection's handler.</summary>
+/// <param name="Slices">The worker's slices.</param>
+/// <param name="Events">Some events, or one erasure notice.</param>
+/// <param name="Writes">The transaction that stores the offset, unless the projection has a database.</param>
+/// <param name="Stop">Cancels the call.</param>
+internal sealed record HandlerCall(SliceRange Slices, IReadOnlyList<FoundEvent> Events, StoreTransaction Writes, CancellationToken Stop)
+{
+    /// <summary>The transaction that stores the offset if the projection has a database, or null.</summary>
+    public DbTransaction? DbTransaction { get; init; }
+
+    /// <summary>Whether the projection had passed these events before it was rewound.</summary>
+    public bool IsReplay { get; init; }
 }
 
 /// <summary>A problem of a projection, for logs, health checks and the operator's tools.</summary>

@@ -59,6 +59,8 @@ internal sealed class ProjectionProcess
     /// <summary>Whether the client cannot connect to any node, so that there is no point in waiting for <see cref="Started"/>.</summary>
     public bool IsClusterDown => _plan.Store.Gateway.Outage is { Cause: FailureCause.CannotConnect };
 
+    private bool HandlesErasures => _plan.HandleErasureAsync is not null;
+
     /// <summary>Takes part in the projection until it is stopped.</summary>
     /// <param name="stop">Lets the workers finish their batches, and then releases their slices.</param>
     /// <param name="abort">Also cancels the running batches.</param>
@@ -70,24 +72,18 @@ internal sealed class ProjectionProcess
                 break;
         if (folder is null) return;
         _rollbackGuard.Start();
-        if (folder.HasReplicaOfOtherThan(_plan.Tag)) await WaitForFormerQueryAsync(folder, stop).AnyContext();
         while (!stop.IsCancellationRequested)
         {
-            await TakePartAsync(folder, stop, abort).AnyContext();
-            await WaitForFormerQueryAsync(folder, stop).AnyContext();
+            await WaitForOwnQueryAsync(folder, stop).AnyContext();
+            if (!stop.IsCancellationRequested) await TakePartAsync(folder, stop, abort).AnyContext();
         }
     }
 
-    private async Task<ProjectionFolder> OpenAsync(CancellationToken stop)
-    {
-        var folder = await ProjectionFolder.OpenAsync(_plan, stop).AnyContext();
-        await _rollbackGuard.CheckEarlierSkipAsync(folder, stop).AnyContext();
-        return folder;
-    }
+    private async Task<ProjectionFolder> OpenAsync(CancellationToken stop) =>
+        await _rollbackGuard.CheckEarlierSkipAsync(await ProjectionFolder.OpenAsync(_plan, stop).AnyContext(), stop).AnyContext();
 
     /// <summary>
-    /// Keeps this process's key and runs its share of the workers. Returns early if a replica with the registered query has appeared while
-    /// this process has another one, which happens when both start at the same time.
+    /// Keeps this process's key and runs its share of the workers. Returns early if another query gets registered.
     /// </summary>
     private async Task TakePartAsync(ProjectionFolder folder, CancellationToken stop, CancellationToken abort)
     {
@@ -109,18 +105,14 @@ internal sealed class ProjectionProcess
     }
 
     /// <summary>
-    /// Waits while other replicas run a different, registered query. This process must not store its key yet, because the others would
-    /// assign slices to it.
+    /// Waits while the projection is registered for another query. This process must not store its key yet, because the others would assign
+    /// slices to it.
     /// </summary>
-    private async Task WaitForFormerQueryAsync(ProjectionFolder folder, CancellationToken stop)
+    private async Task WaitForOwnQueryAsync(ProjectionFolder folder, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
-            // The decision needs the coordination keys and, if the queries may differ, the one that is registered in the first cluster.
-            // A registrar polls that registration.
-            var isKnown = await TryAsync(ReadAsync).AnyContext()
-                && (!folder.HasReplicaOfOtherThan(_plan.Tag) || Status.Registrars[0].Latest is not null);
-            if (isKnown && !Status.WaitsForFormerQuery) return;
+            if (await TryAsync(ReadAsync).AnyContext() && !Status.HasOtherQuery) return;
             _started.TrySetResult();
             await Task.Delay(s_period, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -146,7 +138,7 @@ internal sealed class ProjectionProcess
         while (!ended.IsCancellationRequested)
         {
             await TryAsync(() => ReconcileAsync(folder, lease, ended.Token, lost)).AnyContext();
-            if (Status.WaitsForFormerQuery) await leave.SignalAsync().AnyContext();
+            if (Status.HasOtherQuery) await leave.SignalAsync().AnyContext();
             await _changed.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -186,10 +178,13 @@ internal sealed class ProjectionProcess
         // source is missing if somebody has deleted all keys to start over, or if a restored backup predates it.
         var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, Status.Source?.RaftId ?? folder.RaftId, Order: 0);
 
-        // Accept a restore automatically if that is configured, by recording the current Raft cluster ID in the source. A RaftId of zero
-        // means that an operator must still choose the first position.
-        if (_plan.ContinuesAfterRestore && source.RaftId != 0) source = source.MoveTo(folder.RaftId);
-        if (source != folder.Source)
+        // Accept a restore by recording the current Raft cluster ID in the source, if that is configured, or if the offsets are in a
+        // database, where the journal can check them. A RaftId of zero means that an operator must still choose the first position.
+        var followsRestore = _plan.ContinuesAfterRestore || (_plan.Database is not null && source.RaftId != OffsetSource.RolledBack);
+        if (followsRestore && source.RaftId != 0) source = source.MoveTo(folder.RaftId);
+
+        // This process has lived through the start from copies without losing progress. Storing the source tells later processes so.
+        if (source != folder.Source || (folder.HasStartedFromCopies && !_rollbackGuard.IsPending))
         {
             await TrackAsync(folder.TrySetAsync(source, position: null, stop)).AnyContext();
             return;
@@ -210,11 +205,10 @@ internal sealed class ProjectionProcess
             [.. _workerPool.Slices, .. folder.Claims.Where(claim => claim.Id != _id).SelectMany(claim => claim.Slices)];
         var free = wanted.FindAll(own => !taken.Exists(other => other.First <= own.Last && own.First <= other.Last));
         var problem = Status.OwnProblem?.StoredText ?? (free.Count > 0 ? ProjectionStatus.Starting : "");
-        var claim = new ProcessClaim(_id, [.. _workerPool.Slices, .. free], problem) { QueryId = _plan.QueryId };
+        var claim = new ProcessClaim(_id, [.. _workerPool.Slices, .. free], problem) { HandlesErasures = HandlesErasures };
         if (free.Count == 0 && folder.IsClaimCurrent(claim, lease)) return;
         if (!await TrackAsync(folder.TryClaimAsync(claim, lease, stop)).AnyContext()) return;
-        free.ForEach(
-            own => _workerPool.Start(folder.OffsetPrefix, own, lease, read => _rollbackGuard.IsPending || Status.MustRestart(read), lost));
+        free.ForEach(own => _workerPool.Start(folder.OffsetPrefix, own, lease, () => _rollbackGuard.IsPending, lost));
     }
 
     /// <summary>Awaits a request for the coordination keys, and records for how long no such request has succeeded.</summary>
@@ -251,7 +245,7 @@ internal sealed class ProjectionProcess
     {
         using var timeout = new CancellationTokenSource(_plan.Store.Leases.LeaveTimeout, Scheduler.Time);
         folder = await folder.ReadAgainAsync(timeout.Token).AnyContext();
-        await folder.TryClaimAsync(new(_id, [], problem) { QueryId = _plan.QueryId }, lease, timeout.Token).AnyContext();
+        await folder.TryClaimAsync(new(_id, [], problem) { HandlesErasures = HandlesErasures }, lease, timeout.Token).AnyContext();
         foreach (var registrar in Status.Registrars) registrar.Poll(folder, isReporter: true, timeout.Token);
         await Task.WhenAll(Status.Registrars.Select(registrar => registrar.CurrentPoll)).WaitAsync(timeout.Token).AnyContext();
     }

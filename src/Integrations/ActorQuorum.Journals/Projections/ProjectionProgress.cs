@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
@@ -56,6 +58,31 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
         // Use the last report. OffsetsIn (the Raft cluster ID of the offset store) is zero until an application has reported, and after the
         // projection was removed.
         return new(stored.OffsetsIn != 0 && !stored.IsIdle, stored.Slot);
+    }
+
+    /// <summary>Returns the events and notices that a slot still needs, of one persistence ID or of all.</summary>
+    public static async IAsyncEnumerable<FoundEvent> ReadUnhandledAsync(
+        ProjectionRegistration stored, string? id, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (part, name, slot) = stored;
+        var slices = id is null ? SliceRange.All : new(SliceRange.GetSlice(id), SliceRange.GetSlice(id));
+        var queries = new JournalQueries(part.NonUrgent, part.Keys, isLive: false)
+        {
+            Slices = slices,
+            EntryFilter = entry => slot.Needs(entry.Id, entry.LastOffset),
+            ReadRetainedEvents = (after, last, token) =>
+                new RetainedEvents(part, name).ReadAsync(new(part.NonUrgent), slices, after, last, token),
+        };
+        var (issued, _) = await queries.ReadOffsetsAsync(cancellationToken).AnyContext();
+        var start = id is null
+            ? slot.Positions.Min(next => next.Offset)
+            : slot.Positions.Find(next => next.LastSlice >= slices.Last).Offset;
+
+        // If a restore has lost the projection's offset, continue after the last offset that survived that restore.
+        if (!issued.Contains(start)) start = issued.FindEndOfEra(start);
+        await foreach (var found in queries.ByTagAsync(slot.Tag, start, cancellationToken).SelectMany(page => page).AnyContext())
+            if ((id ?? found.PersistenceId) == found.PersistenceId && slot.Needs(KeyName.Of(found.PersistenceId), found.Offset))
+                yield return found;
     }
 
     /// <summary>Whether deleted events are retained for a projection that no replica runs.</summary>

@@ -48,17 +48,13 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     public bool IsLate =>
         UnassignedDuration > plan.MaxLag || workerPool.Workers.Any(worker => worker.Lag > plan.MaxLag && !worker.IsCatchingUp);
 
-    /// <summary>
-    /// Whether this process may run workers. While a replica may run another query, a registration must first show which query is current.
-    /// </summary>
-    public bool MayWork => (_reading?.Folder.HasReplicaOfOtherThan(plan.Tag) != true || Registrations.Any()) && Halt is null && !HasOrder;
+    public bool MayWork => Halt is null && !HasOrder;
 
     /// <summary>
-    /// Whether this replica's query differs from the registered one, which other replicas still run. All replicas share the offsets, so
-    /// a worker with a new query would skip events that the registered query selects, even if the deploy is then reverted.
+    /// Whether this replica's query differs from the registered one. All replicas share the offsets, so a worker with another query would
+    /// skip events that the registered query selects, even if the deploy is then reverted.
     /// </summary>
-    public bool WaitsForFormerQuery =>
-        Registrations.Any(stored => stored.Exists && stored.Slot.Tag != plan.Tag && _reading?.Folder.HasReplicaOf(stored.Slot.Tag) == true);
+    public bool HasOtherQuery => QueryMismatchProblem is not null;
 
     /// <summary>
     /// The problem that this process publishes to the other processes and to the operator. It is the first of these that applies: the
@@ -100,13 +96,15 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
             // projection's name, and any other mismatch means a restore.
             if (!HasOrder && _reading?.Folder is { Source: { } source } folder && source.RaftId != folder.RaftId)
                 text = source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
-            return text is null ? QueryMismatchProblem : new(text) { NeedsDecision = true };
+            return Combine(text is null ? null : new(text) { NeedsDecision = true }, QueryMismatchProblem);
         }
     }
 
-    private ProjectionProblem? QueryMismatchProblem => WaitsForFormerQuery
-        ? new("A replica with a different query waits until no replica runs the former query. Finish or revert the deploy.")
-        : null;
+    /// <summary>A replica that a higher version has replaced only has to end, so it needs no decision.</summary>
+    private ProjectionProblem? QueryMismatchProblem =>
+        Registrations.FirstOrDefault(stored => stored.HasOtherQueryThan(plan.Tag)) is { } other
+            ? new(plan.Remedies.DescribeOtherQuery(plan.Tag, other)) { NeedsDecision = plan.Version >= other.Version }
+            : null;
 
     /// <summary>Reports that the name is registered for another offset store. The projection keeps running.</summary>
     private ProjectionProblem? OtherStoreProblem =>
@@ -142,13 +140,6 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     private ProjectionProblem? OlderProcessProblem => _reading?.Folder.AllProcessesHaveClaims == false
         ? new("Another process is starting, or is too old to register and so misses the events that actors delete.")
         : null;
-
-    /// <summary>
-    /// Whether a worker must discard the events that it read under the registration <paramref name="read"/>, because retained events were
-    /// erased since.
-    /// </summary>
-    public bool MustRestart(ProjectionRegistration read) => Registrations.Any(latest =>
-        latest.RaftId == read.RaftId && latest.ModifiedAt > read.ModifiedAt && latest.RetainedErasures != read.RetainedErasures);
 
     public void OnRead(ProjectionFolder folder, int clusters)
     {

@@ -26,14 +26,10 @@ namespace ActorQuorum.Journals.Projections;
 internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix, SliceRange slices)
 {
     private readonly Backoff _backoff = new(plan.MinBackoff, plan.MaxBackoff);
-    private readonly BatchRunner _batchRunner = new(plan, slices);
     private readonly LostOffsets _lostOffsets = new(plan.Journal);
 
     /// <summary>The offsets of the events that an operator has chosen to skip, by cluster name.</summary>
     private readonly ConcurrentDictionary<string, IReadOnlyList<long>> _skipped = [];
-
-    /// <summary>The first registration that the current query has read from each cluster, by cluster name.</summary>
-    private readonly ConcurrentDictionary<string, ProjectionRegistration> _registrations = [];
 
     /// <summary>The UTC ticks of the oldest unhandled event, or of the last start or failure. Zero if the worker has caught up.</summary>
     private long _behindSince = Scheduler.UtcNow.Ticks;
@@ -44,8 +40,11 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     /// <summary>The events that the handler is processing, for error messages.</summary>
     private List<FoundEvent> _batch = [];
 
-    /// <inheritdoc cref="ProjectionStatus.MustRestart"/>
-    public Func<ProjectionRegistration, bool> MustRestart { get; init; } = _ => false;
+    /// <summary>The positions below which a batch is a replay.</summary>
+    private List<JournalPosition> _replayMark = [];
+
+    /// <summary>Whether the worker must discard the events that it has read, because its client has detected a rollback.</summary>
+    public Func<bool> MustRestart { get; init; } = () => false;
 
     /// <summary>The worker's last failure, or null if it has made progress since.</summary>
     public ProjectionProblem? Problem { get; private set; }
@@ -60,6 +59,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     public bool IsCatchingUp =>
         !_hasCaughtUp && Problem is null && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _progressedAt)) <= plan.MaxLag;
 
+    private BatchRunner Runner => field ??= new(plan, slices) { TimedOut = Report };
+
     /// <summary>Handles events until it is stopped.</summary>
     /// <param name="stop">Stops the worker after the current batch.</param>
     /// <param name="abort">Also cancels the current batch. <paramref name="stop"/> must be cancelled with it.</param>
@@ -70,11 +71,10 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             try
             {
                 _batch = [];
-                _registrations.Clear();
 
                 // If an event is erased while it is in a running batch, the erasure leaves a marker in the projection's registration. This
                 // restart discards that batch, so the event is missed, and its marker becomes a defect that is reported to the operator.
-                await _batchRunner.Running.ResolveMarkersAsync(isDropping: true, abort).AnyContext();
+                await Runner.Running.ResolveMarkersAsync(isDropping: true, abort).AnyContext();
                 await WorkAsync(stop, abort).AnyContext();
             }
 #pragma warning disable CA1031 // The handler can throw anything.
@@ -91,11 +91,12 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
 
         // Use a new token, because an aborted batch has cancelled both of the others.
         using var timeout = new CancellationTokenSource(plan.Store.Leases.LeaveTimeout, Scheduler.Time);
-        await _batchRunner.Running.ResolveMarkersAsync(isDropping: true, timeout.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await Runner.Running.ResolveMarkersAsync(isDropping: true, timeout.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private static string Describe(FoundEvent found) =>
-        FormattableString.Invariant($"event {found.Event.SequenceNr} of '{found.PersistenceId}', at the offset {found.OffsetText}");
+        (found.IsNotice ? "the erasure" : FormattableString.Invariant($"event {found.Event.SequenceNr}"))
+        + $" of '{found.PersistenceId}', at the offset {found.OffsetText}";
 
     private void Report(Exception error)
     {
@@ -120,19 +121,39 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     {
         // Do not cancel the claim on stop. An abandoned claim could still be applied later, and would then take the offsets away from this
         // worker's successor.
-        var offsets = await WorkerOffsets.ClaimAsync(plan.Store, offsetPrefix, slices, abort).AnyContext();
+        var stored = await WorkerOffsets.ClaimAsync(plan.Store, offsetPrefix, slices, abort).AnyContext();
+        IWorkerOffsets offsets = plan.Database is null
+            ? stored
+            : await DatabaseOffsets.ClaimAsync(plan, offsetPrefix, stored, isAccepted: false, abort).AnyContext();
+        _replayMark = await new ReplayMark(plan.Store, offsetPrefix).ReadAsync(stop).AnyContext();
+        try
+        {
+            await ReadAsync(offsets, stop, abort).AnyContext();
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested && !abort.IsCancellationRequested)
+        {
+            await offsets.OnIdleAsync(abort).AnyContext();
+        }
+    }
+
+    private async Task ReadAsync(IWorkerOffsets offsets, CancellationToken stop, CancellationToken abort)
+    {
         var queries = new SlicedQueries(plan.Journal, IsLive: true)
         {
             Slices = slices, ReportsCatchingUp = true, PageEvents = plan.BatchSize, ReadRetainedEvents = ReadRetainedAsync,
-            ChangeSeen = StartLag,
+            ChangeSeen = StartLag, Wake = plan.Wake,
         };
         HashSet<(int Cluster, int Era)> checkedEras = [];
         try
         {
-            await foreach (var page in queries.ByTagAsync(plan.Tag, offsets.Start, stop).AnyContext())
+            await foreach (var page in queries.ByTagAsync(plan.Tag, offsets.Positions.Start, stop).AnyContext())
             {
                 List<FoundEvent> events = [.. page];
-                if (events.Count == 0) OnCaughtUp();
+                if (events.Count == 0)
+                {
+                    await offsets.OnIdleAsync(abort).AnyContext();
+                    OnCaughtUp();
+                }
 
                 // After a takeover from several workers, the slices have different offsets, and each slice skips the events up to its own.
                 // If a restore has lost such an offset, new events could be skipped. So validate the offsets at the first event of each
@@ -156,7 +177,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
                 throw new QuorumException(QuorumError.Refused, plan.Remedies.UnknownOffsets, loss);
 
             // A restart cannot help if the offsets name more clusters than the journal has.
-            if (offsets.Start.Offsets.Length > plan.Journal.Current!.Parts.Length) throw;
+            if (offsets.Positions.Start.Offsets.Length > plan.Journal.Current!.Parts.Length) throw;
         }
     }
 
@@ -171,21 +192,29 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         Problem = null;
     }
 
-    private async Task HandleAsync(WorkerOffsets offsets, List<FoundEvent> events, CancellationToken stop, CancellationToken abort)
+    private async Task HandleAsync(IWorkerOffsets offsets, List<FoundEvent> events, CancellationToken stop, CancellationToken abort)
     {
         for (var done = 0; done < events.Count;)
         {
             stop.ThrowIfCancellationRequested();
-            if (_registrations.Values.Any(MustRestart)) throw new WorkerReplacedException();
-            var next = events.GetRange(done, Math.Min(_batchRunner.Size, events.Count - done));
+            if (MustRestart()) throw new WorkerReplacedException();
+
+            // A notice is a batch by itself, and a batch is either a replay or not.
+            var first = events[done];
+            var isReplay = _replayMark.HavePassed(first);
+            var others = events.Skip(done + 1).Take(first.IsNotice ? 0 : Runner.Size - 1);
+            List<FoundEvent> next = [first, .. others.TakeWhile(found => !found.IsNotice && _replayMark.HavePassed(found) == isReplay)];
             Volatile.Write(ref _behindSince, Math.Clamp(next[0].Event.Timestamp, 1, Scheduler.UtcNow.Ticks));
             KnowsLag = true;
-            _batch = next.FindAll(found => !offsets.HasHandled(found) && !IsSkipped(found));
-            var positions = offsets.Advance(next[^1].Position ?? JournalPosition.After(next[^1].Offset));
-            if (!await _batchRunner.TryRunAsync(_batch, offsets, positions, abort).AnyContext()) continue;
+
+            // With several positions, the query starts at the lowest, so an earlier worker may have handled an event.
+            _batch = next.FindAll(found => !(offsets.Positions.Count > 1 && offsets.Positions.HavePassed(found)) && !IsSkipped(found));
+            var reached = next[^1].Position ?? JournalPosition.After(next[^1].Offset);
+            var positions = offsets.Positions.ConvertAll(position => position.RaiseTo(reached));
+            if (!await Runner.TryRunAsync(_batch, isReplay, offsets, positions, abort).AnyContext()) continue;
             done += next.Count;
             _batch = [];
-            await _batchRunner.Running.ResolveMarkersAsync(isDropping: false, abort).AnyContext();
+            await Runner.Running.ResolveMarkersAsync(isDropping: false, abort).AnyContext();
             Problem = null;
             _backoff.Reset();
             Volatile.Write(ref _progressedAt, Scheduler.Time.GetTimestamp());
@@ -195,7 +224,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     private bool IsSkipped(FoundEvent found) =>
         _skipped.TryGetValue(plan.Journal.Current!.Parts[found.Cluster].Name, out var offsets) && offsets.Contains(found.Offset);
 
-    /// <summary>Checks that the projection may still run, and returns the deleted events that the cluster has retained for it.</summary>
+    /// <summary>Checks that the projection may still run, and returns the deleted events and notices that are retained for it.</summary>
     /// <remarks>
     /// This check keeps imported events from reaching a projection that the import has stopped: the import marks the registration before it
     /// stores any events, and the query calls this method after it has read each page.
@@ -204,8 +233,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     {
         var reader = new StoreReader(part.NonUrgent, waitsForQuorum: true);
         var stored = await ProjectionRegistration.ReadAsync(part, reader, plan.Name, stop).AnyContext();
-        if (stored.HasOrder || plan.Remedies.FindHalt(stored) is not null) throw new WorkerReplacedException();
-        _registrations.TryAdd(part.Name, stored);
+        if (stored.HasOrder || stored.HasOtherQueryThan(plan.Tag) || plan.Remedies.FindHalt(stored) is not null)
+            throw new WorkerReplacedException();
         _skipped[part.Name] = stored.Skipped;
         if (stored.Counters.KeptBytes == 0) return [];
         return await new RetainedEvents(part, plan.Name).ReadAsync(reader, slices, after, last, stop).AnyContext();

@@ -1,4 +1,3 @@
-using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Projections;
@@ -19,8 +18,7 @@ internal sealed class ProjectionWorkerPool(ProjectionPlan plan, Action onEnded)
     public List<SliceRange> Slices => _handles.ConvertAll(handle => handle.Slices);
 
     /// <summary>Starts a worker. Cancelling <paramref name="lost"/>, which signals the loss of the lease, aborts its batch.</summary>
-    public void Start(string offsetPrefix, SliceRange slices, long lease, Func<ProjectionRegistration, bool> mustRestart,
-        CancellationToken lost)
+    public void Start(string offsetPrefix, SliceRange slices, long lease, Func<bool> mustRestart, CancellationToken lost)
     {
         var worker = new ProjectionWorker(plan with { Lease = lease }, offsetPrefix, slices) { MustRestart = mustRestart };
         var handle = new WorkerHandle(slices, worker, new(Scheduler.ContinueLater), new(Scheduler.ContinueLater));

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
 
@@ -26,8 +27,8 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     private long _readAt;
     private long? _rejectedAt;
 
-    /// <summary>The cluster's revision at this process's first read.</summary>
-    private long? _firstRevision;
+    private long _wokenAt;
+    private bool _hasDeletedHashes;
 
     public ProjectionRegistration? Latest { get; private set; }
 
@@ -51,16 +52,26 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         try
         {
             var stored = await ReadAsync(stop).AnyContext();
+            if (stored.Exists && plan.Version > stored.Version && folder.Owns(stored))
+            {
+                var upgraded = stored with { Version = plan.Version, HasQuery = true, Slot = stored.Slot with { Tag = plan.Tag } };
+                await stored.TryReplaceAsync(upgraded, stop).AnyContext();
+                stored = await ReadAsync(stop).AnyContext();
+            }
+
+            // A replica with another query speaks for nobody.
+            isReporter &= !stored.HasOtherQueryThan(plan.Tag);
             if (isReporter && stored.HasOrder) await ExecuteOrderAsync(folder, stop).AnyContext();
             else if (isReporter || !stored.Exists)
                 await ReportAsync(stored, await folder.ReadAgainAsync(stop).AnyContext(), stop).AnyContext();
             Problem = null;
         }
-        catch (Exception e) when (e is QuorumException or InvalidDataException)
+        catch (Exception e) when (e is QuorumException or InvalidDataException or DbException or IOException)
         {
             var isMissing = Latest is { Exists: false };
             if (isMissing && e is QuorumException { IsTemporary: false }) _rejectedAt = Scheduler.Time.GetTimestamp();
-            Problem = ProjectionProblem.From(isMissing ? "It can miss deleted events, as it is not registered" : "Its journal fails", e);
+            var subject = e is DbException or IOException ? "Its database fails" : "Its journal fails";
+            Problem = ProjectionProblem.From(isMissing ? "It can miss deleted events, as it is not registered" : subject, e);
         }
         catch (Exception e) when (e is StaleRouteException or WorkerReplacedException or OperationCanceledException)
         {
@@ -75,7 +86,15 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         await plan.Journal.VerifyAsync(part, stop).AnyContext();
         var stored = await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext();
         Volatile.Write(ref _readAt, startedAt);
-        _firstRevision ??= stored.ReadAt;
+
+        // A notice changes no index, so the workers' queries would not notice it.
+        var isCheckDue = plan.Database is not null && Scheduler.Time.GetElapsedTime(_wokenAt) >= DatabaseOffsets.CheckPeriod;
+        if (isCheckDue || stored.Counters.Erasures != (Latest?.Counters.Erasures ?? 0))
+        {
+            _wokenAt = startedAt;
+            await plan.Wake.SetAsync().AnyContext();
+        }
+
         return Latest = stored;
     }
 
@@ -93,41 +112,36 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         // An event that was erased while it was in a running batch counts as missed if the batch's process has lost its lease.
         next = next.ResolveErasedEvents(erased => !folder.Claims.Exists(claim => erased.IsHeldBy(claim.Lease)), isCommitted: false);
 
-        // False after a restore, until an operator has decided how to continue.
-        var ownsOffsets = folder.Source?.RaftId == folder.RaftId;
         if (stored.Halt != Halt.Removed)
         {
-            // A limit of zero means that the projection is not registered yet. Otherwise keep the registered tag, so that ApplyQueryChange
-            // can detect a change.
-            var tag = stored.Slot.MaxKeptBytes > 0 ? stored.Slot.Tag : plan.Tag;
-            next = ApplyQueryChange(next with { Slot = new(tag, plan.MaxKeptBytes, handledOffsets) }, folder);
-            if (ownsOffsets) next = next with { OffsetsIn = folder.RaftId };
+            next = AddOptions(next with { Slot = next.Slot with { Positions = handledOffsets } }, folder);
+
+            // The IDs differ after a restore, until an operator has decided how to continue.
+            if (folder.Source?.RaftId == folder.RaftId) next = next with { OffsetsIn = folder.RaftId };
         }
 
-        // Origin is the Raft cluster ID and erasure count at which the read model began. Set it for a new registration, unless the
-        // projection has progress from before a restore.
-        if (!stored.Exists && (ownsOffsets || handledOffsets.TrueForAll(slices => slices.Offset == 0)))
-            next = next with { Origin = (stored.RaftId, 0) };
-
-        // If the offsets are in the journal's cluster and the projection continues after a restore, the read model was restored together
-        // with its events. It then contains no lost event that an import could deliver again, so move its origin to the new cluster ID.
-        if (plan.ContinuesAfterRestore && folder.RaftId == stored.RaftId && stored.Origin.RaftId != 0)
-            next = next with { Origin = (stored.RaftId, stored.Origin.Erasures) };
-
-        // Only a process that was running before the cluster started from copies can tell a plain move from a rollback.
-        var mayBeRolledBack = stored.HasStartedFromCopies && stored.ReadAt - _firstRevision < ProjectionRegistration.MinSkippedRevisions;
-        if (mayBeRolledBack) next = next with { Origin = default };
-        if (await stored.TryReplaceAsync(next, stop).AnyContext() && mayBeRolledBack)
-            plan.Failed?.Invoke(new(RollbackGuard.StartedFromCopiesWarning));
+        var isNew = !stored.Exists && handledOffsets.TrueForAll(slices => slices.Offset == 0);
+        if (isNew && !plan.AcceptsDeletedEvents && await DeletedEvents.ExistAsync(stored.Part, stop).AnyContext())
+            next = next with { Defects = Defects.LacksDeletedEvents };
+        await stored.TryReplaceAsync(next, stop).AnyContext();
         if (!stored.Exists || stored.Counters.KeptBytes > 0)
             await RetainedEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
+        if (!_hasDeletedHashes) await ErasureBarrier.DeleteStoredHashesAsync(stored.Part, stop).AnyContext();
+        _hasDeletedHashes = true;
     }
 
-    /// <summary>Registers this replica's query once no replica runs the registered one.</summary>
-    private ProjectionRegistration ApplyQueryChange(ProjectionRegistration stored, ProjectionFolder folder) =>
-        stored.Slot.Tag == plan.Tag || folder.HasReplicaOf(stored.Slot.Tag)
-            ? stored
-            : stored with { Slot = stored.Slot with { Tag = plan.Tag }, Defects = stored.Defects | Defects.ChangedQuery };
+    /// <summary>Adds what the application's code declares. The registered query is this replica's, or not known yet.</summary>
+    private ProjectionRegistration AddOptions(ProjectionRegistration stored, ProjectionFolder folder)
+    {
+        var handlesErasures = plan.HandleErasureAsync is not null && folder.Claims.TrueForAll(claim => claim.HandlesErasures);
+        var since = stored.HandlesErasuresSince == 0 ? stored.ReadAt : stored.HandlesErasuresSince;
+        return stored with
+        {
+            Slot = stored.Slot with { Tag = plan.Tag, MaxKeptBytes = plan.MaxKeptBytes }, HasQuery = true,
+            Version = Math.Max(stored.Version, plan.Version), HandlesErasuresSince = handlesErasures ? since : 0,
+            Defects = plan.AcceptsDeletedEvents ? stored.Defects & ~Defects.LacksDeletedEvents : stored.Defects,
+        };
+    }
 
     /// <summary>Carries out an operator's order once all clusters have it and all workers have stopped.</summary>
     /// <remarks>
@@ -143,32 +157,41 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         // Proceed only if three conditions hold: the order was stored under the current Raft cluster ID (OrderedIn), and so is pending and
         // not from a restored backup; every cluster has the same order ID (Order); and all registrations name this offset store.
         if (own.OrderedIn != own.RaftId || all.Any(other => other.Order != own.Order || !folder.Owns(other))) return;
+
+        // The order can have named another query since the last read.
+        if (own.HasOtherQueryThan(plan.Tag)) return;
         if (folder.Source?.Order != own.Order)
         {
             // The folder's source records the ID of the last order that was carried out, so this one is new. Only the first cluster with a
-            // pending order changes the offsets, and the others merely mark their order as done. An order without a target resumes from the
-            // stored offsets, after rewinding those that a restore has lost.
+            // pending order changes the offsets, and the others merely mark their order as done.
             if (!folder.IsIdle || all.Take(cluster).Any(other => other.HasOrder)) return;
-            if (own.Target is null)
-            {
-                var offsets = await WorkerOffsets.ClaimAsync(plan.Store, folder.OffsetPrefix, SliceRange.All, stop).AnyContext();
-                for (var next = 0; next < parts.Length; next++)
-                    await new LostOffsets(plan.Journal).RewindAsync(offsets, next, stop).AnyContext();
-            }
-
+            await (own.Target is { } target ? PrepareMoveAsync(folder, target, stop) : PrepareResumeAsync(folder, stop)).AnyContext();
             var source = folder.Source?.MoveTo(folder.RaftId) ?? new(plan.Journal.Keys.Prefix, folder.RaftId, Order: 0);
             if (!await folder.TrySetAsync(source with { Order = own.Order }, own.Target, stop).AnyContext()) return;
         }
 
-        // An order to resume accepts only the defects that were known when it was given, so a query that has changed since is a new one.
-        // OffsetsIn, the Raft cluster ID of the offset store, is zero if no query is registered. Clearing OrderedIn completes the order.
-        var hasChangedQuery = own.Target is null && own.OffsetsIn != 0 && own.Slot.Tag != plan.Tag;
-        var done = own with
-        {
-            OrderedIn = 0, OffsetsIn = folder.RaftId, Slot = own.Slot with { Tag = plan.Tag, MaxKeptBytes = plan.MaxKeptBytes },
-            Defects = hasChangedQuery ? own.Defects | Defects.ChangedQuery : own.Defects,
-        };
-        await own.TryReplaceAsync(done, stop).AnyContext();
+        // Clearing OrderedIn completes the order.
+        await own.TryReplaceAsync(AddOptions(own with { OrderedIn = 0, OffsetsIn = folder.RaftId }, folder), stop).AnyContext();
         await ReadAsync(stop).AnyContext();
+    }
+
+    /// <summary>Accepts the read model's stored offsets, after rewinding those that a restore has lost.</summary>
+    private async Task PrepareResumeAsync(ProjectionFolder folder, CancellationToken stop)
+    {
+        var stored = await WorkerOffsets.ClaimAsync(plan.Store, folder.OffsetPrefix, SliceRange.All, stop).AnyContext();
+        IWorkerOffsets offsets = plan.Database is null
+            ? stored
+            : await DatabaseOffsets.ClaimAsync(plan, folder.OffsetPrefix, stored, isAccepted: true, stop).AnyContext();
+        for (var next = 0; next < plan.Journal.Current!.Parts.Length; next++)
+            await new LostOffsets(plan.Journal).RewindAsync(offsets, next, stop).AnyContext();
+    }
+
+    /// <summary>Records how far the projection had come, and moves the offsets in its database.</summary>
+    private async Task PrepareMoveAsync(ProjectionFolder folder, JournalPosition target, CancellationToken stop)
+    {
+        await new ReplayMark(plan.Store, folder.OffsetPrefix).RaiseAsync(folder.TryReadPositions(), stop).AnyContext();
+        if (plan.Database is not null) await DatabaseOffsets.ReplaceAsync(plan, target, IsStillOrderedAsync, stop).AnyContext();
+
+        async Task<bool> IsStillOrderedAsync() => (await folder.ReadAgainAsync(stop).AnyContext()).Source == folder.Source;
     }
 }

@@ -23,7 +23,16 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
     public string Command =>
         $"aq journal projections {Name}{(KeyPrefix == PersistenceKeys.DefaultPrefix ? "" : $" --key-prefix {KeyPrefix}")}";
 
-    public string Restored => $"It has stopped after a restore, because its read model may contain lost events. {StopAndDecide}.";
+    public string Restored =>
+        "It has stopped after a restore or a start from copied data directories, because its read model may contain lost events. "
+        + $"{StopAndDecide}.";
+
+    public string NoDatabaseOffset =>
+        $"it has handled events, but its database has no offset for it in the table {OffsetTable.Name}. "
+        + $"{StopAndDecide} if it is up to date";
+
+    public string DatabaseTooOld =>
+        $"its database has returned to an offset after which events were deleted or erased, so it cannot catch up. {StopAndDecide}";
 
     public string UnknownOffsets =>
         $"a restore has lost events that the projection has handled, or its offsets belong to another journal. {StopAndDecide}";
@@ -33,8 +42,12 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         + $"Empty it and run `{Command} --rebuild`, or choose a position with --from.";
 
     private string Gap =>
-        "It lacks deleted events, because they exceeded its MaxKeptBytes, or their id was erased and imported. "
+        "It lacks deleted events or erasure notices, usually because they exceeded its MaxKeptBytes. "
         + $"Repair the read model, and run `{Command} --continue`.";
+
+    private string LacksDeletedEvents =>
+        "Actors had deleted events before it could read them, so its read model may be incomplete. If it needs none of them, set "
+        + $"AcceptsDeletedEvents in its options, or run `{Command} --continue`. Otherwise fill the read model in another way.";
 
     public string OtherStore =>
         "Its name is registered with offsets in another store, so no deleted events are retained for it. Use that Store, or another "
@@ -48,14 +61,21 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         $"Its query has changed, so its read model lacks the events that it passed under another query. After the deploy: {StopAndDecide}.";
 
     private string MissedErasedEvents =>
-        "Events were erased before it had handled them, so its read model may keep data of an erased persistence ID. "
-        + $"Remove that data, and run `{Command} --continue`.";
+        "Events were erased before it had handled them, so its read model may lack them, or keep data of an erased persistence ID. "
+        + $"Correct that, and run `{Command} --continue`.";
 
     private string Decide => $"Empty the read model and run `{Command} --rebuild`, or keep it with --continue.";
 
     private string StopAndDecide => $"Run `{Command} --stop`, empty the read model and use --rebuild, or keep it with --continue";
 
     public static string DescribeQuery(string? tag) => tag is null ? "all events" : $"the tag '{tag}'";
+
+    /// <summary>Explains why a replica whose query has the tag <paramref name="tag"/> does no work.</summary>
+    public string DescribeOtherQuery(string? tag, ProjectionRegistration stored) =>
+        $"This replica does no work, because it reads {DescribeQuery(tag)}, but the projection is registered for "
+        + FormattableString.Invariant($"{DescribeQuery(stored.Slot.Tag)} with Version {stored.Version}. If its query is meant, ")
+        + $"raise Version in its options, or run `{Command} {(tag is null ? "--all-events" : $"--tag {tag}")}` "
+        + "with --continue or --rebuild.";
 
     /// <summary>Returns the reasons why the read model may be wrong that do not stop the projection, or null.</summary>
     public string? FindDefects(IReadOnlyCollection<ProjectionRegistration> clusters)
@@ -64,6 +84,7 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         if (clusters.Any(stored => stored.HasGap)) found.Add(Gap);
         if (clusters.Any(stored => stored.Defects.HasFlag(Defects.ChangedQuery))) found.Add(ChangedQuery);
         if (clusters.Any(stored => stored.Defects.HasFlag(Defects.MissedErasedEvents))) found.Add(MissedErasedEvents);
+        if (clusters.Any(stored => stored.Defects.HasFlag(Defects.LacksDeletedEvents))) found.Add(LacksDeletedEvents);
         return found.Count == 0 ? null : $"{string.Join(' ', found)} After a --stop, the first --continue only resumes it.";
     }
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
@@ -11,7 +12,7 @@ namespace ActorQuorum.Journals.Projections;
 /// <summary>
 /// Reads and releases the deleted events that one cluster retains for one projection. When an actor deletes events that a projection has
 /// not handled yet, the cluster keeps a copy of their records until the projection has passed them, much like a PostgreSQL replication
-/// slot.
+/// slot. It keeps the projection's erasure notices in the same way.
 /// </summary>
 /// <remarks>
 /// Terms:
@@ -26,6 +27,8 @@ internal sealed class RetainedEvents(JournalPart part, string name)
 {
     private const int FirstPageRecords = 32;
 
+    private static readonly char[] s_letters = [SlotKeys.RetainedLetter, SlotKeys.NoticeLetter];
+
     private readonly SlotKeys _keys = new(part.Keys, KeyName.Of(name));
 
     /// <summary>
@@ -35,19 +38,8 @@ internal sealed class RetainedEvents(JournalPart part, string name)
     public static async Task EraseAsync(JournalPart part, KeyName id, long revision, CancellationToken cancellationToken)
     {
         foreach (var name in await ProjectionRegistration.ListNamesAsync(part, cancellationToken).AnyContext())
-        {
-            var retained = new RetainedEvents(part, name);
-            var isNeeded = await retained.HasUnhandledAsync(id, cancellationToken).AnyContext();
-
-            // Workers discard the events that they have read when the registration's erasure counter changes. Increment it before the
-            // delete, in case the erasure is interrupted, and again afterwards, in case a worker read the copies in between.
-            if (isNeeded) await ProjectionRegistration.ChangeAsync(part, name, IncrementErasures, cancellationToken).AnyContext();
-            await retained.ReleaseAsync(long.MaxValue, IsErased, modifiedAt: 0, cancellationToken).AnyContext();
-            if (isNeeded) await ProjectionRegistration.ChangeAsync(part, name, IncrementErasures, cancellationToken).AnyContext();
-        }
-
-        static ProjectionRegistration IncrementErasures(ProjectionRegistration stored) =>
-            stored with { RetainedErasures = stored.RetainedErasures + 1 };
+            await new RetainedEvents(part, name).ReleaseAsync(SlotKeys.RetainedLetter, long.MaxValue, IsErased, 0, cancellationToken)
+                .AnyContext();
 
         // Keep copies from later revisions, because the persistence ID may have been reused.
         bool IsErased(IndexEntry entry) => entry.Revision <= revision && entry.Id.Span.SequenceEqual(id.Span);
@@ -72,50 +64,65 @@ internal sealed class RetainedEvents(JournalPart part, string name)
             },
             cancellationToken);
 
-    /// <summary>Deletes the retained events that a projection has already handled.</summary>
-    public static Task ReleaseAsync(ProjectionRegistration stored, CancellationToken cancellationToken) => stored.Counters.KeptBytes == 0
-        ? Task.CompletedTask
-        : new RetainedEvents(stored.Part, stored.Name).ReleaseAsync(
-            stored.Slot.Positions.Max(next => next.Offset), entry => !stored.Slot.Needs(entry.Id, entry.LastOffset), stored.ModifiedAt,
-            cancellationToken);
+    /// <summary>Deletes the retained events and notices that a projection has already handled.</summary>
+    public static async Task ReleaseAsync(ProjectionRegistration stored, CancellationToken cancellationToken)
+    {
+        var retained = new RetainedEvents(stored.Part, stored.Name);
+        var last = stored.Slot.Positions.Max(next => next.Offset);
+        foreach (var letter in stored.Counters.KeptBytes == 0 ? [] : s_letters)
+            await retained.ReleaseAsync(letter, last, IsHandled, stored.ModifiedAt, cancellationToken).AnyContext();
 
-    public Task ReleaseAllAsync(CancellationToken cancellationToken) =>
-        ReleaseAsync(long.MaxValue, _ => true, modifiedAt: 0, cancellationToken);
+        bool IsHandled(IndexEntry entry) => !stored.Slot.Needs(entry.Id, entry.LastOffset);
+    }
+
+    public async Task ReleaseAllAsync(CancellationToken cancellationToken)
+    {
+        foreach (var letter in s_letters) await ReleaseAsync(letter, long.MaxValue, _ => true, 0, cancellationToken).AnyContext();
+    }
 
     /// <summary>
-    /// Returns the events of the retained records whose last offset is greater than <paramref name="after"/> and at most
-    /// <paramref name="last"/>.
+    /// Returns the notices and the events of the retained records whose last offset is greater than <paramref name="after"/> and at most
+    /// <paramref name="last"/>. The notices come last.
     /// </summary>
     public async Task<List<FoundEvent>> ReadAsync(
         StoreReader reader, SliceRange slices, long after, long last, CancellationToken cancellationToken)
     {
         List<FoundEvent> events = [];
-        await foreach (var page in reader.ReadPagesAsync(GetRange(after, last), FirstPageRecords, cancellationToken).AnyContext())
+        foreach (var letter in s_letters)
         {
-            foreach (var stored in page)
+            var pages = reader.ReadPagesAsync(GetRange(letter, after, last), FirstPageRecords, cancellationToken);
+            await foreach (var stored in pages.SelectMany(page => page).AnyContext())
             {
                 var entry = _keys.ParseRetainedKey(stored.Key);
                 if (!slices.Contains(entry.Id)) continue;
-                events.AddRange(await new EventReader(reader, part.Keys).DecodeAsync(entry, stored, cancellationToken).AnyContext());
+                if (letter == SlotKeys.NoticeLetter) events.Add(ToNotice(entry, stored));
+                else events.AddRange(await new EventReader(reader, part.Keys).DecodeAsync(entry, stored, cancellationToken).AnyContext());
             }
         }
 
         return events;
     }
 
+    /// <summary>A notice has no timestamp, so it gets the current time, from which the worker's lag then counts.</summary>
+    private static FoundEvent ToNotice(IndexEntry entry, KeyValue stored) =>
+        new(entry.LastOffset, new PackedReader(stored).Text(), new(0, Scheduler.UtcNow.Ticks, "", "", [], new(0, "", [])))
+        {
+            IsNotice = true,
+        };
+
     /// <summary>
     /// Returns the key range of the offsets after <paramref name="after"/> (-1 for all), up to and including <paramref name="last"/>. Both
     /// bounds omit the persistence ID, so they sort before all real keys of their offset. If <paramref name="last"/> is
     /// <c>long.MaxValue</c>, the addition overflows, but the encoded key still sorts last.
     /// </summary>
-    private KeyInterval GetRange(long after, long last) =>
-        new(_keys.GetRetainedKey(after + 1).Memory, _keys.GetRetainedKey(unchecked(last + 1)).Memory);
+    private KeyInterval GetRange(char letter, long after, long last) =>
+        new(_keys.GetRetainedKey(after + 1, letter: letter).Memory, _keys.GetRetainedKey(unchecked(last + 1), letter: letter).Memory);
 
-    /// <summary>Returns the offset of an ID's last retained record, or zero.</summary>
-    public async Task<long> FindLastAsync(KeyName id, CancellationToken cancellationToken)
+    /// <summary>Returns the offset of an ID's last retained record or last notice, or zero.</summary>
+    public async Task<long> FindLastAsync(KeyName id, CancellationToken cancellationToken, char letter = SlotKeys.RetainedLetter)
     {
         var last = 0L;
-        var request = StoreReader.Request(GetRange(after: -1, long.MaxValue), ReleaseRetainedEventsStep.MaxRecords);
+        var request = StoreReader.Request(GetRange(letter, after: -1, long.MaxValue), ReleaseRetainedEventsStep.MaxRecords);
         request.KeysOnly = true;
         await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(request, cancellationToken).AnyContext())
             foreach (var entry in page.Select(stored => _keys.ParseRetainedKey(stored.Key))
@@ -142,9 +149,10 @@ internal sealed class RetainedEvents(JournalPart part, string name)
     /// Deletes the matching records up to the offset <paramref name="last"/>. Unless <paramref name="modifiedAt"/> is zero, the
     /// registration must still have that revision.
     /// </summary>
-    private async Task ReleaseAsync(long last, Func<IndexEntry, bool> predicate, long modifiedAt, CancellationToken cancellationToken)
+    private async Task ReleaseAsync(
+        char letter, long last, Func<IndexEntry, bool> predicate, long modifiedAt, CancellationToken cancellationToken)
     {
-        var request = StoreReader.Request(GetRange(after: -1, last), ReleaseRetainedEventsStep.MaxRecords);
+        var request = StoreReader.Request(GetRange(letter, after: -1, last), ReleaseRetainedEventsStep.MaxRecords);
         request.KeysOnly = true;
         await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(request, cancellationToken).AnyContext())
         {

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
@@ -15,7 +16,7 @@ namespace ActorQuorum.Journals.Projections;
 /// those slices. Each commit is a compare-and-swap on the worker's key, so the next commit of an earlier worker fails, even if the number
 /// of workers has changed.</para>
 /// </remarks>
-internal sealed class WorkerOffsets
+internal sealed class WorkerOffsets : IWorkerOffsets
 {
     /// <summary>The number of keys that one transaction merges, which is below the limit of 128 conditions.</summary>
     private const int KeysPerStep = 100;
@@ -34,16 +35,10 @@ internal sealed class WorkerOffsets
         Positions = positions;
     }
 
-    /// <summary>
-    /// The positions in the order of their slices. A worker that has taken over from several others starts with one position from each.
-    /// They are merged into one when its query has passed the highest of them.
-    /// </summary>
     public List<JournalPosition> Positions { get; private set; }
 
-    /// <summary>The latest position from which a query returns all unhandled events.</summary>
-    public JournalPosition Start => new(
-        new(Positions[0].Slices.First, Positions[^1].Slices.Last), Positions.Min(position => position.PassedMoves),
-        [.. GetClusters(Positions).Select(cluster => Positions.Min(position => position.GetOffset(cluster)))]);
+    /// <summary>Whether any slice of the projection had an offset when this worker claimed its own.</summary>
+    public bool HasAnyProgress { get; private init; }
 
     public static async Task<WorkerOffsets> ClaimAsync(
         QuorumStore store, string prefix, SliceRange slices, CancellationToken cancellationToken)
@@ -59,12 +54,12 @@ internal sealed class WorkerOffsets
             // yet.
             if (stored.Count == 0) stored.Add((GetKey(prefix, 0), 0, [JournalPosition.Start]));
             RequireAllSlices(prefix, [.. stored.SelectMany(key => key.Positions)]);
-            var overlapping = stored.Where(key => Restrict(key.Positions, slices.First, slices.Last).Count > 0).Take(KeysPerStep).ToList();
+            var overlapping = stored.Where(key => key.Positions.Restrict(slices.First, slices.Last).Count > 0).Take(KeysPerStep).ToList();
             List<JournalPosition> all = [.. overlapping.SelectMany(key => key.Positions)];
-            var own = Restrict(all, slices.First, slices.Last);
+            var own = all.Restrict(slices.First, slices.Last);
 
             // Rewrite the overlapping keys as up to three: the slices before this worker's, its own, and those after.
-            var parts = new[] { Restrict(all, 0, slices.First - 1), own, Restrict(all, slices.Last + 1, SliceRange.Count) }
+            var parts = new[] { all.Restrict(0, slices.First - 1), own, all.Restrict(slices.Last + 1, SliceRange.Count) }
                 .Where(part => part.Count > 0).ToDictionary(part => (Bytes)GetKey(prefix, part[0].Slices.First));
 
             var transaction = new StoreTransaction();
@@ -74,7 +69,14 @@ internal sealed class WorkerOffsets
             var (isStored, revision) = await store.CommitAsync(transaction, cancellationToken).AnyContext();
 
             // If the slices span more keys than one transaction can merge, the next iteration continues.
-            if (isStored && own[^1].Slices.Last == slices.Last) return new(store, GetKey(prefix, slices.First), revision, own);
+            if (isStored && own[^1].Slices.Last == slices.Last)
+            {
+                return new(store, GetKey(prefix, slices.First), revision, own)
+                {
+                    HasAnyProgress = stored.Exists(key => key.Positions.HasProgress),
+                };
+            }
+
             if (!isStored) await Task.Delay(backoff.Next(), Scheduler.Time, cancellationToken).AnyContext();
         }
     }
@@ -94,29 +96,20 @@ internal sealed class WorkerOffsets
         writes.Request.Success.Add(Txn.Delete(StoreRange.StartingWith(prefix).Interval with { Start = ((Bytes)GetKey(prefix, 1)).Memory }));
     }
 
-    /// <summary>
-    /// Whether an earlier worker has handled the event. That is possible only with several positions, because the query starts at the
-    /// lowest.
-    /// </summary>
-    public bool HasHandled(FoundEvent found)
+    public async Task<bool> TryCommitAsync(
+        Func<StoreTransaction, DbTransaction?, Task<bool>> work, List<JournalPosition> positions, CancellationToken cancellationToken)
     {
-        if (Positions.Count == 1) return false;
-        var slice = SliceRange.GetSlice(found.PersistenceId);
-        return found.Offset <= Positions.Find(position => position.Slices.Contains(slice))!.GetOffset(found.Cluster);
+        var writes = new StoreTransaction();
+        return await work(writes, null).AnyContext() && await TryCommitAsync(writes, positions, cancellationToken).AnyContext();
     }
 
-    /// <summary>Returns the positions that result from handling all events up to the query's position <paramref name="reached"/>.</summary>
-    public List<JournalPosition> Advance(JournalPosition reached) => Positions.ConvertAll(position => position with
-    {
-        PassedMoves = Math.Max(position.PassedMoves, reached.PassedMoves),
-        Offsets = [.. GetClusters([position, reached]).Select(next => Math.Max(position.GetOffset(next), reached.GetOffset(next)))],
-    });
+    public Task OnIdleAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Stores positions together with the handler's writes. Returns false if one of the handler's conditions is false.</summary>
     /// <exception cref="WorkerReplacedException">Another worker has claimed some of the slices.</exception>
     public async Task<bool> TryCommitAsync(StoreTransaction writes, List<JournalPosition> positions, CancellationToken cancellationToken)
     {
-        positions = Merge(positions);
+        positions = positions.Merge();
         writes.WhenUnchanged(_key, _revision).Put(_key, string.Join(' ', positions));
         var (isStored, revision) = await _store.CommitAsync(writes, cancellationToken).AnyContext();
         if (!isStored)
@@ -130,9 +123,6 @@ internal sealed class WorkerOffsets
         return true;
     }
 
-    private static IEnumerable<int> GetClusters(List<JournalPosition> positions) =>
-        Enumerable.Range(0, positions.Max(position => position.Offsets.Length));
-
     private static string GetKey(string prefix, int slice) => FormattableString.Invariant($"{prefix}{slice:0000}");
 
     private static List<JournalPosition> Parse(StoreEntry entry) =>
@@ -143,30 +133,8 @@ internal sealed class WorkerOffsets
 
     private static void RequireAllSlices(string prefix, List<JournalPosition> positions)
     {
-        var starts = positions.Select(position => position.Slices.First).Append(SliceRange.Count);
-        if (starts.SequenceEqual(positions.Select(position => position.Slices.Last + 1).Prepend(0))) return;
+        if (positions.CoverAllSlices) return;
         throw new InvalidDataException($"The keys below '{prefix}' do not have each slice once. {RepairAdvice}");
-    }
-
-    /// <summary>Restricts the positions to the slices from <paramref name="first"/> to <paramref name="last"/>.</summary>
-    private static List<JournalPosition> Restrict(List<JournalPosition> positions, int first, int last) =>
-    [
-        .. positions.Where(position => position.Slices.Last >= first && position.Slices.First <= last).Select(position =>
-            position with { Slices = new(Math.Max(first, position.Slices.First), Math.Min(last, position.Slices.Last)) }),
-    ];
-
-    /// <summary>Joins adjacent positions that have the same offsets.</summary>
-    private static List<JournalPosition> Merge(List<JournalPosition> positions)
-    {
-        List<JournalPosition> merged = [];
-        foreach (var next in positions)
-        {
-            if (merged is [.., var last] && GetClusters([last, next]).All(cluster => last.GetOffset(cluster) == next.GetOffset(cluster)))
-                merged[^1] = new(new(last.Slices.First, next.Slices.Last), Math.Min(last.PassedMoves, next.PassedMoves), last.Offsets);
-            else merged.Add(next);
-        }
-
-        return merged;
     }
 }
 

@@ -39,6 +39,12 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// <inheritdoc cref="JournalQueries.ReadRetainedEvents"/>
     public Func<JournalPart, long, long, CancellationToken, Task<List<FoundEvent>>>? ReadRetainedEvents { get; init; }
 
+    /// <inheritdoc cref="JournalQueries.Wake"/>
+    public WakeSignal? Wake { get; init; }
+
+    /// <inheritdoc cref="JournalQueries.Repairs"/>
+    public RepairCheck Repairs { get; init; }
+
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -73,8 +79,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         for (var hasReturned = false; ;)
         {
             var view = Router.Current!;
+            var queries = hasReturned && Repairs != RepairCheck.None ? this with { Repairs = RepairCheck.AfterOffset } : this;
             await using var merge = new IndexMerge(
-                view, position, (part, offset, token) => Open(view, part).ByTagAsync(tag, offset, token), cancellationToken)
+                view, position, (part, offset, token) => queries.Open(view, part).ByTagAsync(tag, offset, token), cancellationToken)
             {
                 HasReturned = hasReturned, ReportsCatchingUp = ReportsCatchingUp,
             };
@@ -168,6 +175,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         ReportsCatchingUp = isLive is null,
         ChangeSeen = ChangeSeen,
         PageEvents = PageEvents,
+        Wake = Wake,
+        Repairs = Repairs,
         ReadRetainedEvents = ReadRetainedEvents is { } read ? (after, last, token) => read(part, after, last, token) : null,
         SharedMetadataRead = isLive ?? IsLive ? part.SharedMetadataRead : null,
         CheckSliceAssignment = (found, token) => RetryAsync(() => Router.ConfirmAsync(view, part, found, token), token),

@@ -28,11 +28,14 @@ internal enum Defects
 {
     None = 0,
 
-    /// <summary>The query's tag has changed, so the read model mixes the events of two queries.</summary>
+    /// <summary>The query has changed without a decision, so the read model mixes two queries. Only stored data has this flag.</summary>
     ChangedQuery = 1,
 
     /// <summary>A persistence ID was erased (all its data was permanently removed) before the projection had handled its events.</summary>
     MissedErasedEvents = 2,
+
+    /// <summary>The projection has read persistence IDs whose first events were already deleted.</summary>
+    LacksDeletedEvents = 4,
 }
 
 /// <summary>
@@ -78,12 +81,6 @@ internal readonly record struct ErasedInFlightEvent(long Code)
 /// </param>
 internal sealed record ProjectionRegistration(JournalPart Part, string Name, ProjectionSlot Slot)
 {
-    /// <summary>
-    /// A cluster that starts from copied data directories skips more revisions than this, unless its previous jump was less than 500
-    /// seconds ago. Ordinary writes add far fewer.
-    /// </summary>
-    public const long MinSkippedRevisions = 50_000_000;
-
     private const int MaxAttempts = 100;
 
     public Halt Halt { get; init; }
@@ -109,16 +106,21 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     public JournalPosition? Target { get; init; }
 
     /// <summary>
-    /// How many lost records (<see cref="SlotCounters.Losses"/>) an operator has acknowledged with an order. An import that lacks deleted
-    /// events sets it to -1, which makes <see cref="HasGap"/> true even without losses.
+    /// How many lost records (<see cref="SlotCounters.Losses"/>) an operator has acknowledged with an order. The value -1 makes
+    /// <see cref="HasGap"/> true even without losses.
     /// </summary>
     public long AcceptedLosses { get; init; }
 
     /// <summary>
-    /// The Raft cluster ID and the cluster's count of erasures when the read model was started from empty. A zero <c>RaftId</c> matches no
-    /// cluster, so that <see cref="MayContainLostEvents"/> is true.
+    /// Whether the slot's tag is the projection's query. It is false only if an operator has positioned a projection that has never run.
     /// </summary>
-    public (long RaftId, long Erasures) Origin { get; init; }
+    public bool HasQuery { get; init; }
+
+    /// <summary>The highest <c>Version</c> that a replica has declared in its options.</summary>
+    public int Version { get; init; }
+
+    /// <summary>The revision since which all replicas have had a callback for erasure notices, or zero if one has none.</summary>
+    public long HandlesErasuresSince { get; init; }
 
     /// <summary>The offsets of the events that are skipped instead of being passed to the handler.</summary>
     public IReadOnlyList<long> Skipped { get; init; } = [];
@@ -128,17 +130,6 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// projection is removed.
     /// </summary>
     public long OffsetsIn { get; init; }
-
-    /// <summary>
-    /// A counter that changes when an erasure deletes retained events that the projection still needs. A worker that sees it change
-    /// discards the events that it has read, and an import takes a nonzero value to mean that events may be missing. An order with a
-    /// <see cref="Target"/> resets it to zero.
-    /// </summary>
-    /// <remarks>
-    /// The erasure increments it twice: before the delete, in case the erasure is interrupted, and afterwards, in case a worker has read
-    /// the events in between.
-    /// </remarks>
-    public long RetainedErasures { get; init; }
 
     /// <summary>The known defects, which remain until an operator rebuilds or accepts the read model.</summary>
     public Defects Defects { get; init; }
@@ -170,9 +161,6 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
 
     public bool HasOrder => OrderedIn != 0;
 
-    /// <summary>Whether a rebuild is pending, for which the operator has emptied the read model.</summary>
-    public bool AwaitsRebuild => OrderedIn == RaftId && Target?.Offsets is [0];
-
     /// <summary>
     /// Whether a worker may still be updating the read model, in which case <c>aq</c> tells the operator to stop the projection before
     /// repositioning it.
@@ -189,18 +177,8 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// </summary>
     public bool HasGap => Counters.Losses > AcceptedLosses;
 
-    /// <summary>
-    /// Whether the read model may contain events that the journal has lost to a restore or an erasure, so that an import could deliver them
-    /// again.
-    /// </summary>
-    public bool MayContainLostEvents => Origin != (RaftId, Counters.Erasures);
-
-    /// <summary>
-    /// Whether this cluster has started from copied data directories since the registration was stored, and the offsets cannot show that
-    /// because they are in another cluster.
-    /// </summary>
-    public bool HasStartedFromCopies =>
-        Origin.RaftId == RaftId && OffsetsIn != 0 && OffsetsIn != RaftId && ReadAt - ModifiedAt > MinSkippedRevisions;
+    /// <summary>Whether the projection is registered for another query than the one with this tag.</summary>
+    public bool HasOtherQueryThan(string? tag) => HasQuery && Slot.Tag != tag;
 
     public static Task<ProjectionRegistration> ReadAsync(JournalPart part, string name, CancellationToken cancellationToken) =>
         ReadAsync(part, new(part.Unqueued), name, cancellationToken);
@@ -260,10 +238,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var stored = await ReadAsync(part, name, cancellationToken).AnyContext();
-
-            // The write ends HasStartedFromCopies, so clear the origin to remember that events may be lost.
-            var next = stored.HasStartedFromCopies ? change(stored) with { Origin = default } : change(stored);
-            if (await stored.TryReplaceAsync(next, cancellationToken).AnyContext()) return;
+            if (await stored.TryReplaceAsync(change(stored), cancellationToken).AnyContext()) return;
         }
 
         throw new QuorumException(QuorumError.Overloaded, $"concurrent changes keep conflicting on the projection '{name}'. Try again");
@@ -283,7 +258,8 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
             ProjectionRegistration Copy(ProjectionRegistration stored) => stored.Exists ? stored : stored with
             {
                 Slot = source.Slot with { Positions = ProjectionSlot.At(0) }, Halt = source.Halt, Order = source.Order,
-                Origin = (stored.RaftId, 0), OffsetsIn = source.OffsetsIn,
+                OffsetsIn = source.OffsetsIn, HasQuery = source.HasQuery, Version = source.Version,
+                HandlesErasuresSince = source.HandlesErasuresSince == 0 ? 0 : stored.ReadAt,
             };
         }
     }
@@ -300,12 +276,12 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
 
     /// <summary>
     /// Stores <paramref name="next"/> with compare-and-swap, unless it is unchanged. Returns false if the registration was modified since
-    /// it was read. After a start from copies it is stored in any case, which ends <see cref="HasStartedFromCopies"/>.
+    /// it was read.
     /// </summary>
     public async Task<bool> TryReplaceAsync(ProjectionRegistration next, CancellationToken cancellationToken)
     {
         var value = next.Encode();
-        if (value.AsSpan().SequenceEqual(Encode()) && !HasStartedFromCopies) return true;
+        if (value.AsSpan().SequenceEqual(Encode())) return true;
         return await Part.ChangeAsync(new UpdateSlotStep(Keys.Name, ModifiedAt, value), cancellationToken).AnyContext() switch
         {
             ChangeResult.TooManySlots => throw new QuorumException(
@@ -321,13 +297,27 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         {
             Halt = (Halt)reader.Number(), Problem = reader.Text(), IsIdle = reader.Number() != 0,
             Order = reader.Number(), OrderedIn = reader.Number(), Target = JournalPosition.Parse(reader.Text()),
-            AcceptedLosses = reader.Number(), Origin = (reader.Number(), reader.Number()), ModifiedAt = stored.ModRevision,
+            AcceptedLosses = reader.Number(), ModifiedAt = stored.ModRevision,
         };
+
+        // Two unused numbers.
+        reader.Number();
+        reader.Number();
         var skipped = new long[reader.Count()];
         for (var i = 0; i < skipped.Length; i++) skipped[i] = reader.Number();
 
         // A stored value can lack the following fields.
-        if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), RetainedErasures = reader.Number() };
+        if (!reader.IsAtEnd)
+        {
+            registration = registration with { OffsetsIn = reader.Number() };
+
+            // An unused number.
+            reader.Number();
+        }
+
+        registration = reader.IsAtEnd
+            ? registration with { HasQuery = registration is not { OffsetsIn: 0, Halt: not Halt.Removed, Slot.Tag: null } }
+            : registration with { HasQuery = reader.Number() != 0, Version = (int)reader.Number(), HandlesErasuresSince = reader.Number() };
         var negated = skipped.Where(offset => offset < 0).Select(offset => -offset).ToList();
         var markers = negated.Where(number => number >= ErasedInFlightEvent.MinCode).Select(code => new ErasedInFlightEvent(code));
         return registration with
@@ -342,14 +332,14 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     {
         var writer = Slot.WriteTo(new()).Number((int)Halt).Text(Problem).Number(IsIdle ? 1 : 0);
         writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
-        writer.Number(AcceptedLosses).Number(Origin.RaftId).Number(Origin.Erasures);
+        writer.Number(AcceptedLosses).Number(0).Number(0);
 
         // The markers and the defects are stored as negative skipped offsets.
         List<long> skipped = [.. Skipped, .. ErasedInBatches.Select(erased => -erased.Code)];
         if (Defects != Defects.None) skipped.Add(-(long)Defects);
         writer.Number(skipped.Count);
         foreach (var offset in skipped) writer.Number(offset);
-        writer.Number(OffsetsIn).Number(RetainedErasures);
+        writer.Number(OffsetsIn).Number(0).Number(HasQuery ? 1 : 0).Number(Version).Number(HandlesErasuresSince);
         return writer.Written.ToArray();
     }
 }

@@ -61,6 +61,8 @@ internal sealed record AuditEvent(string Action, string Subject)
     {
         nameof(CommandKind.ChangeJournal) when JournalChange.Read(request) is { Step: BeginErasureStep erasure } change =>
             new("journal-erase", $"journal {LogText.Quote(change.Keys.Prefix)}, {Describe(erasure.Id)}"),
+        nameof(CommandKind.ChangeJournal) when JournalChange.Read(request) is { Step: AnnounceErasureStep erasure } change =>
+            new("journal-erase", $"journal {LogText.Quote(change.Keys.Prefix)}, {Describe(erasure.Id)}"),
         // A purge takes several requests. Audit only the first, which is the one with revision zero.
         nameof(CommandKind.PurgeJournal) when JournalPurge.Read(request) is { Revision: 0 } =>
             new("journal-purge", LogText.DescribeKeys(CommandKind.PurgeJournal, request)),

@@ -63,7 +63,7 @@ internal sealed class PersistenceIdOperator(OperatorRunContext context)
     {
         context.Trace($"import '{id}'");
         var program = context.Connect();
-        var import = new JournalImport(program.Journal, program.Snapshots, () => file.Items);
+        var import = new JournalImport(program.Journal, program.Snapshots, () => file.Items) { Choice = ProjectionsOnImport.Stop };
         var wasUnfinished = !Unfinished.Add(id);
         await context.Ledger.DisturbAsync(id, isImport: true, () => context.RunInterruptiblyAsync(import.RunAsync));
 

@@ -147,11 +147,11 @@ internal sealed class ProjectionChecks
 
     private static int GetSerial(FoundEvent found) => BitConverter.ToInt32(found.Event.Payload.Bytes);
 
-    private Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> events, StoreTransaction writes, CancellationToken stop)
+    private Task HandleAsync(HandlerCall call)
     {
         if (!_context.IsEnding && _context.Random.Below(20) == 0)
             throw new QuorumException(QuorumError.ProcessorFailed, "the handler fails");
-        foreach (var found in events) writes.Put(GetName(found), "");
+        foreach (var found in call.Events) call.Writes.Put(GetName(found), "");
         return Task.CompletedTask;
     }
 

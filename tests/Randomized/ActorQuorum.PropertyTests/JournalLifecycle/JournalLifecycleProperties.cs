@@ -55,7 +55,7 @@ internal sealed class JournalLifecycleProperties(Random random)
         if (Command.IsForJournal(kind))
             _site.Keys.Select(keys => keys.Prefix).ShouldContain(JournalCommands.ReadKeyLayout(kind, request)!.Prefix);
         var isRepeatable = kind == CommandKind.ChangeJournal
-            ? cluster.Level >= FeatureLevel.IdRecords && JournalChange.Read(request)!.Step is not BeginErasureStep
+            ? cluster.Level >= FeatureLevel.IdRecords && JournalChange.Read(request)!.Step is not (BeginErasureStep or AnnounceErasureStep)
             : cluster.Level >= FeatureLevel.JournalClusters && kind is CommandKind.MapJournal or CommandKind.DeleteEvents;
         if (isRepeatable) _repeatable.Add((cluster, command));
     }

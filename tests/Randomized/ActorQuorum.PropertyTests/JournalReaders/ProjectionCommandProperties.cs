@@ -30,7 +30,7 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
         random.Shuffle(episodes);
         await _fleet.JoinAsync();
         (await _fleet.Admin.HasDeletedEventsAsync(default)).ShouldBeFalse();
-        await CheckImportAsync(journal.Ids[0], "t", stops: false);
+        await CheckImportAsync("t", stops: false);
         foreach (var episode in episodes)
         {
             if (random.OneIn(6)) await journal.GrowAsync();
@@ -47,8 +47,12 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
 
     private Task ContinueAsync() => _fleet.Admin.OrderAsync(Name, null, default);
 
-    private async Task CheckImportAsync(string id, string tag, bool stops) =>
-        (await _fleet.Admin.StopForImportAsync([new(id, tag), new(id, null)], default)).Count.ShouldBe(stops ? 1 : 0);
+    private async Task CheckImportAsync(string tag, bool stops)
+    {
+        var guard = new ImportGuard(journal.Connect(isReader: false), ProjectionsOnImport.Stop, remedy: "");
+        await guard.ApplyAsync([new(query => query is null || query == tag)], default);
+        guard.Stopped.Count.ShouldBe(stops ? 1 : 0);
+    }
 
     private async Task DecideAsync(string problem)
     {
@@ -153,38 +157,33 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
         await _fleet.RebuildAsync();
     }
 
+    /// <summary>A changed query works only once the operator or a higher version says that it is meant.</summary>
     private async Task RetagAsync()
     {
         await _fleet.LeaveAllAsync();
         _fleet.Tag = _fleet.Tag is null ? "t" : null;
+        var isDeclared = random.OneIn(2);
+        if (isDeclared) _fleet.Version++;
         await _fleet.JoinAsync();
-        await _fleet.CheckProblemAsync("query has changed", needsDecision: true);
-        await _fleet.WriteAsync(tag: "t");
-        await PassAsync(3);
-        (await _fleet.Admin.DescribeAsync(Name, default)).Next.ShouldBeNull("a projection with a changed query must progress");
-        Remedies.DescribeQuery((await _fleet.Admin.ReadAsync(Name, default))[0].Slot.Tag).ShouldContain(_fleet.Tag is null ? "all" : "'t'");
-        await _fleet.Admin.StopAsync(Name, default);
+        var waiting = await _fleet.WriteAsync(tag: "t");
+        if (isDeclared) return;
         await ContinueAsync();
-        await _fleet.CheckProblemAsync("the first --continue only resumes it", needsDecision: true);
-        await _fleet.RebuildAsync();
+        await _fleet.CheckProblemAsync("does no work", needsDecision: true);
+        await _fleet.CheckViewAsync(waiting);
+        await _fleet.RebuildAsync(new(_fleet.Tag));
     }
 
-    /// <summary>An older replica would drop the record of a changed query, so the canary must not move any offset.</summary>
+    /// <summary>A canary with another query must not move any offset, even while it is the only replica.</summary>
     private async Task RevertCanaryAsync()
     {
         await _fleet.LeaveAllAsync();
         var tag = _fleet.Tag;
         List<ModelEvent> waiting = [.. await _fleet.WriteAsync(journal.Ids[0], "u"), .. await _fleet.WriteAsync(journal.Ids[0], "t")];
-        await store.PutAsync($"{Folder}running/~old", "\n");
         _fleet.Tag = tag is null ? "t" : null;
-        var joining = _fleet.JoinAsync();
-        await PassAsync(2);
-        await store.PutAsync($"{Folder}running/~old", "");
-        await joining;
+        await _fleet.JoinAsync();
+        await _fleet.CheckProblemAsync("does no work", needsDecision: true);
         await _fleet.CheckViewAsync(waiting);
-        await _fleet.CheckProblemAsync("Finish or revert the deploy");
         await _fleet.LeaveAllAsync();
-        await store.DeleteAsync($"{Folder}running/~old");
         _fleet.Tag = tag;
         await _fleet.JoinAsync();
     }
@@ -267,12 +266,10 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
 
     private async Task ImportAsync()
     {
-        var id = random.Pick(journal.Events).Id;
-        await journal.EraseAsync(id);
         var removes = random.OneIn(3);
         if (removes) await _fleet.Admin.RemoveAsync(Name, default);
-        await CheckImportAsync(id, "u", stops: !removes && _fleet.Tag is null);
-        await CheckImportAsync(id, "t", stops: !removes);
+        await CheckImportAsync("u", stops: !removes && _fleet.Tag is null);
+        await CheckImportAsync("t", stops: !removes);
         if (random.OneIn(2)) await _fleet.Admin.StopAsync(Name, default);
         await PassAsync(2);
         (await _fleet.Admin.ReadAsync(Name, default)).ShouldAllBe(stored => (stored.Slot.MaxKeptBytes == 0) == removes);

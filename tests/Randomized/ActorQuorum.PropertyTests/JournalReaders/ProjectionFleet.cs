@@ -32,6 +32,8 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
 
     public string? Tag { get; set; } = random.Pick(null, "t");
 
+    public int Version { get; set; }
+
     public bool ContinuesAfterRestore { get; } = random.OneIn(2);
 
     public int BatchSize { get; } = random.Pick(1, 4, 32);
@@ -45,7 +47,8 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
         var plan = new ProjectionPlan(Name, router ?? journal.Connect(), store, Tag, HandleAsync)
         {
             BatchSize = BatchSize, MaxLag = TimeSpan.FromSeconds(MaxLagSeconds), MaxBackoff = TimeSpan.FromSeconds(1),
-            ContinuesAfterRestore = ContinuesAfterRestore, Failed = Log.Add,
+            ContinuesAfterRestore = ContinuesAfterRestore, Failed = Log.Add, Version = Version, AcceptsDeletedEvents = true,
+            HandleErasureAsync = _ => Task.CompletedTask,
         };
         var workers = random.Next(1, 5);
         var process = new ProjectionProcess(plan, workers, TimeSpan.FromSeconds(10));
@@ -73,12 +76,14 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
         return events;
     }
 
-    public async Task RebuildAsync()
+    public Task RebuildAsync() => RebuildAsync(query: null);
+
+    public async Task RebuildAsync(QueryChoice? query)
     {
         foreach (var entry in await ReadViewAsync()) await store.DeleteAsync(entry.Key);
         Expected.Clear();
         Expected.AddRange(journal.Events.Where(next => next.Matches(Tag)));
-        await Admin.OrderAsync(Name, JournalPosition.Start, default);
+        await Admin.OrderAsync(Name, JournalPosition.Start, default, query);
     }
 
     public async Task CheckViewAsync(params IEnumerable<ModelEvent> missing)
@@ -130,8 +135,9 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
     private async Task<IEnumerable<StoreEntry>> ReadViewAsync() =>
         (await store.RangeAsync(StoreRange.StartingWith(viewPrefix), 1000)).Entries;
 
-    private async Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> events, StoreTransaction writes, CancellationToken abort)
+    private async Task HandleAsync(HandlerCall call)
     {
+        var (slices, events, writes, abort) = call;
         if (_busy.Exists(other => other.Contains(slices.First) || slices.Contains(other.First))) _violations.Add($"two work on {slices}");
         if (events.Count == 0 || events.Count > BatchSize) _violations.Add($"a batch has {events.Count} events");
         _busy.Add(slices);

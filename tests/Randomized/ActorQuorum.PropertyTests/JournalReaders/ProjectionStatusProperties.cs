@@ -4,7 +4,6 @@ using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Journal.Slots;
-using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Models;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
@@ -59,12 +58,11 @@ internal sealed class ProjectionStatusProperties(Random random)
         {
             Halt = random.OneIn(3) ? random.Pick(Enum.GetValues<Halt>()) : Halt.None, IsIdle = random.OneIn(2),
             Order = 7, OrderedIn = random.Pick(0, 0, 0, Own, Former), Target = JournalPosition.Start, Skipped = [3],
-            AcceptedLosses = random.Pick(0, 0, -1), RetainedErasures = random.Pick(0, 2), Origin = (random.Pick(Own, Former), 0),
-            OffsetsIn = random.Pick(0, Own, _source, Oldest, Foreign), Defects = (Defects)random.Pick(0, 0, 0, 1, 2, 3),
-            Slot = new(random.Pick("t", "t", "t", "u", null), random.Pick(0, 999, 999), ProjectionSlot.At(0)),
+            AcceptedLosses = random.Pick(0, 0, -1), HasQuery = random.OneIn(2),
+            OffsetsIn = random.Pick(0, Own, _source, Oldest, Foreign), Defects = (Defects)random.Pick(0, 0, 0, 1, 2, 4, 7),
+            Slot = new(random.Pick("t", "t", "t", "u", null), random.Pick(0, 999, 999), ProjectionSlot.At(random.Pick(0, 5))),
         });
         await random.Pick<Func<Task>>(JudgeAsync, JudgeAsync, ReportAsync, OrderAsync, ImportAsync)();
-        if (random.OneIn(10)) await EraseAsync();
     }
 
     private Task<ProjectionRegistration> ReadAsync() => ProjectionRegistration.ReadAsync(Part, "p", default);
@@ -90,27 +88,25 @@ internal sealed class ProjectionStatusProperties(Random random)
 
     private async Task JudgeAsync()
     {
-        var hasOlderReplica = random.OneIn(2);
-        if (!hasOlderReplica) await Plan.Store.PutAsync($"{Folder}running/own", $"0-1023 query={Plan.QueryId}\n");
         var before = _site.Revisions;
         await PollAsync(reports: false);
         _site.Revisions.ShouldBe(before);
         var isRestored = _given.HasOrder ? _given.OrderedIn != Own : _source != Own;
         var isHalted = _given.Halt != Halt.None || isRestored;
-        var namesCommand = isHalted || _given.HasGap || _given.Defects != Defects.None || _given.OffsetsIn == Foreign;
-        var awaitsDeploy = !isHalted && hasOlderReplica && _given.Slot.Tag != Plan.Tag;
-        var isLogged = namesCommand || awaitsDeploy;
-        Names("different query").ShouldBe(awaitsDeploy);
-        Status.MayWork.ShouldBe(!isHalted && !awaitsDeploy && !_given.HasOrder);
+        var hasOtherQuery = _given.HasQuery && _given.Slot.Tag != Plan.Tag;
+        var isLogged = isHalted || hasOtherQuery || _given.HasGap || _given.Defects != Defects.None || _given.OffsetsIn == Foreign;
+        Names("does no work").ShouldBe(hasOtherQuery);
+        Status.MayWork.ShouldBe(!isHalted && !hasOtherQuery && !_given.HasOrder);
         (Status.Problem is not null).ShouldBe(isLogged || _given.HasOrder);
+        Names("AcceptsDeletedEvents").ShouldBe(_given.Defects.HasFlag(Defects.LacksDeletedEvents));
         Names("another store").ShouldBe(_given.OffsetsIn == Foreign);
         Names("lacks deleted events").ShouldBe(_given.HasGap);
         Names("new position").ShouldBe(_given.HasOrder);
         Names("query has changed").ShouldBe(_given.Defects.HasFlag(Defects.ChangedQuery));
         Names("erased before").ShouldBe(_given.Defects.HasFlag(Defects.MissedErasedEvents));
         Names("Another journal").ShouldBe(_source == 0 && !_given.HasOrder);
-        Names("projections p --key-prefix j").ShouldBe(namesCommand);
-        (Status.OwnProblem?.NeedsDecision == true).ShouldBe(isHalted);
+        Names("projections p --key-prefix j").ShouldBe(isLogged);
+        (Status.OwnProblem?.NeedsDecision == true).ShouldBe(isHalted || hasOtherQuery);
 
         for (var count = random.Next(1, 3); count > 0; count--) Status.OnSucceeded();
         _log.Count.ShouldBe(isLogged ? 1 : 0);
@@ -131,9 +127,10 @@ internal sealed class ProjectionStatusProperties(Random random)
         await Plan.Store.PutAsync($"{Folder}running/own", "\n");
         if (!isIdle) await Plan.Store.PutAsync($"{Folder}processes/old", "1");
         var before = _site.Revisions;
-        await PollAsync(reports: random.OneIn(2) && _given.OffsetsIn == Foreign);
-        _site.Revisions.ShouldBe(before, "only the reporter of the registered store writes");
-        if (_given.OffsetsIn == Foreign) return;
+        var isOther = _given.OffsetsIn == Foreign || (_given.HasQuery && _given.Slot.Tag != Plan.Tag);
+        await PollAsync(reports: random.OneIn(2) && isOther);
+        _site.Revisions.ShouldBe(before, "only the reporter of the registered store and query writes");
+        if (isOther) return;
 
         await PollAsync(reports: true);
         var stored = await ReadAsync();
@@ -142,9 +139,7 @@ internal sealed class ProjectionStatusProperties(Random random)
         Status.Registrars[0].Latest!.OrderedIn.ShouldBe(isCarriedOut ? 0 : _given.OrderedIn);
         stored.OffsetsIn.ShouldBe(isCarriedOut || (isReported && _source == Own) ? Own : _given.OffsetsIn);
         stored.Slot.MaxKeptBytes.ShouldBe(isCarriedOut || isReported ? Plan.MaxKeptBytes : _given.Slot.MaxKeptBytes);
-        if (isReported && _given.Slot.MaxKeptBytes > 0)
-            stored.Slot.Tag.ShouldBe(_given.Slot.Tag, "a new tag would halt an older process");
-        stored.Origin.ShouldBe(_given.Origin);
+        (stored.HasQuery, stored.Slot.Tag).ShouldBe(isCarriedOut || isReported ? (true, Plan.Tag) : (_given.HasQuery, _given.Slot.Tag));
         if (!_given.HasOrder) stored.IsIdle.ShouldBe(isIdle);
     }
 
@@ -155,13 +150,11 @@ internal sealed class ProjectionStatusProperties(Random random)
         await admin.OrderAsync("p", target, default);
         var stored = await ReadAsync();
         stored.HasGap.ShouldBe(_given.HasGap && target is null && _given.Halt != Halt.None);
-        stored.RetainedErasures.ShouldBe(target is null ? _given.RetainedErasures : 0);
-        (stored.Slot.Tag, stored.Slot.MaxKeptBytes).ShouldBe(_given.Slot.MaxKeptBytes > 0 ? (_given.Slot.Tag, 999L) : (null, 64L << 20));
+        (stored.Slot.Tag, stored.Slot.MaxKeptBytes).ShouldBe((_given.Slot.Tag, _given.Slot.MaxKeptBytes > 0 ? 999L : 64L << 20));
         stored.Skipped.Count.ShouldBe(ReferenceEquals(target, JournalPosition.Start) ? 0 : 1);
-        stored.MayContainLostEvents.ShouldBe(_given.MayContainLostEvents && stored.Skipped.Count > 0);
     }
 
-    /// <summary>Only new events can stop the projection, and only a new ID without its first events can leave a gap.</summary>
+    /// <summary>Only new events of its query concern a projection that has read, and only a new ID can lack its first events.</summary>
     private async Task ImportAsync()
     {
         var first = random.Next(1, 3);
@@ -169,30 +162,20 @@ internal sealed class ProjectionStatusProperties(Random random)
             .Select(number => ListActor.ToEvent(number, 0, "w") with { Tags = [random.Pick("t", "u")] }).ToList();
         List<ExportItem> file = [.. events.Select(next => new ExportedEvent(new(0, "a", next)))];
         var known = Math.Min(random.Pick(0, 0, 1), file.Count);
-        await _site.Connect().ImportAsync(file[..known]);
+        await _site.Connect().ImportAsync(file[..known], ProjectionsOnImport.Deliver);
         await ChangeAsync(_ => _given);
         if (first > 1 && file.Count == 0) file.Add(new ExportedRecord("a", new(1, Writer: 0), NeedsSnapshot: false, Checksum: 0));
-        var import = await _site.Connect().ImportAsync(file);
-        var getsEvents = events.Skip(known).Any(next => next.Tags[0] == (_given.Slot.Tag ?? next.Tags[0]));
-        var stops = getsEvents && _given is { Origin.RaftId: Former, Halt: not Halt.Removed };
-        var leavesGap = first > 1 && known == 0 && _given is { RetainedErasures: > 0, Origin.RaftId: Former, Halt: not Halt.Removed };
-        (import.StoppedProjections.Count > 0, import.IncompleteProjections.Count > 0).ShouldBe((stops, leavesGap));
+        var choice = random.Pick(Enum.GetValues<ProjectionsOnImport>());
+        var isRegistered = _given.Slot.MaxKeptBytes > 0;
+        var hasRead = (await ProjectionProgress.ReadAsync(Plan.Journal, _given, default)).Slot.Positions[0].Offset > 0;
+        var isConcerned = isRegistered && hasRead && events.Skip(known).Any(next => next.Tags[0] == (_given.Slot.Tag ?? next.Tags[0]));
+        var isRejected = isConcerned && choice == ProjectionsOnImport.Reject;
+        await _site.Connect().ImportAsync(file, choice).ShouldSucceedIfAsync(!isRejected);
         var stored = await ReadAsync();
-        (stored.Halt, stored.HasGap).ShouldBe((stops ? Halt.AfterImport : _given.Halt, leavesGap || _given.HasGap));
-    }
-
-    /// <summary>A worker drops its events only if their own cluster has erased copies since it has read them.</summary>
-    private async Task EraseAsync()
-    {
-        var older = await ReadAsync();
-        await PollAsync(reports: false);
-        var erasures = random.Next(2);
-        var newer = await ChangeAsync(stored => stored with { Order = 8, RetainedErasures = stored.RetainedErasures + erasures });
-        Status.MustRestart(newer).ShouldBeFalse();
-        await PollAsync(reports: false);
-        Status.MustRestart(older).ShouldBe(erasures > 0);
-        var other = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["first"] = _site.Open("other") }), Part.Keys);
-        Status.MustRestart(await ProjectionRegistration.ReadAsync(other.Current!.Parts[0], "p", default)).ShouldBeFalse();
+        var stops = isConcerned && choice == ProjectionsOnImport.Stop && _given.Halt != Halt.Removed;
+        var lacksEvents = isRegistered && !isRejected && first > 1 && known == 0;
+        (stored.Halt, stored.Defects)
+            .ShouldBe((stops ? Halt.AfterImport : _given.Halt, _given.Defects | (lacksEvents ? Defects.LacksDeletedEvents : 0)));
     }
 
     /// <summary>Only a cluster that rejects the first registration gets a pause of ten seconds.</summary>

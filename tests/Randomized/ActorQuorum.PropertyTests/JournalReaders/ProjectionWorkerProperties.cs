@@ -1,9 +1,7 @@
-using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Models;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
@@ -12,7 +10,7 @@ namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// Runs a projection worker without the process that would normally stop it. The worker itself must hold back the events of a halted
-/// projection, of an erased persistence ID, and after a lost offset.
+/// projection and those after a lost offset, and must deliver an erasure notice in order.
 /// </summary>
 internal sealed class ProjectionWorkerProperties(Random random, CancellationToken stop)
 {
@@ -22,11 +20,11 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
     private readonly List<string> _handled = [];
     private Func<Task> _onBatch = () => Task.CompletedTask;
     private Task _running = Task.CompletedTask;
-    private long _erasures;
 
     private ProjectionPlan Plan => field ??= new("p", _journal.Connect(), _offsets.Open("first"), Tag: null, HandleAsync)
     {
         BatchSize = 1, Failed = _log.Add, ContinuesAfterRestore = random.OneIn(2), MaxBackoff = TimeSpan.FromSeconds(2),
+        HandleErasureAsync = async call => _handled.Add($"erased {call.Events[0].PersistenceId}"),
     };
 
     [PropertyTest("projection-worker-fencing", seeds: 2)]
@@ -43,15 +41,15 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
 
     private Task WaitAsync(double seconds) => PassAsync(seconds, stop);
 
-    private async Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> events, StoreTransaction writes, CancellationToken abort)
+    private async Task HandleAsync(HandlerCall call)
     {
         await _onBatch();
-        _handled.Add(events[0].Event.Manifest);
+        _handled.Add(call.Events[0].Event.Manifest);
     }
 
     private async Task<ProjectionWorker> StartAsync(double seconds)
     {
-        var worker = new ProjectionWorker(Plan, "offsets/", SliceRange.All) { MustRestart = read => read.RetainedErasures < _erasures };
+        var worker = new ProjectionWorker(Plan, "offsets/", SliceRange.All);
         _running = worker.RunAsync(stop, stop);
         await WaitAsync(seconds);
         return worker;
@@ -103,20 +101,19 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
         worker.Problem.ShouldBeNull();
     }
 
-    /// <summary>An ID is erased while the worker has its deleted events in memory.</summary>
+    /// <summary>An ID is erased and used again while the worker has its deleted events in memory.</summary>
     private async Task EraseAsync()
     {
         await ChangeAsync(stored => stored with { Slot = stored.Slot with { MaxKeptBytes = 1 << 20 } });
-        var first = (await _journal.WriteAsync("a"))[0];
-        await _journal.DeleteToAsync((await _journal.WriteAsync("a"))[^1]);
+        List<ModelEvent> erased = [.. await _journal.WriteAsync("a"), .. await _journal.WriteAsync("a")];
+        await _journal.DeleteToAsync(erased[^1]);
         var batch = WaitAsync(1);
         _onBatch = () => batch;
         await StartAsync(0.2);
         await _journal.EraseAsync("a");
-        _erasures = (await new ProjectionAdmin(Plan.Journal).ReadAsync("p", stop))[0].RetainedErasures;
-        await _journal.WriteAsync();
+        await _journal.WriteAsync("a");
         await WaitAsync(1.5);
-        RequireHandled([first, .. _journal.Events]);
+        _handled.ShouldBe([.. erased.Select(next => next.Name), "erased a", .. _journal.Events.Select(next => next.Name)]);
         _log.ShouldBeEmpty();
     }
 

@@ -26,7 +26,10 @@ internal sealed class RegistrarProperties(Random random)
     private ProjectionAdmin Admin => new(_site.Connect().Journal);
 
     private ProjectionPlan Plan =>
-        field ??= new(Name, _site.Connect().Journal, Store, Tag: null, (_, _, _, _) => Task.CompletedTask) { MaxKeptBytes = 1 };
+        field ??= new(Name, _site.Connect().Journal, Store, Tag: null, _ => Task.CompletedTask)
+        {
+            MaxKeptBytes = 1, AcceptsDeletedEvents = true,
+        };
 
     [PropertyTest("projection-registrars", seeds: 2)]
     public static void An_operator_command_is_carried_out_once_and_only_without_workers(ulong seed) =>
@@ -93,15 +96,13 @@ internal sealed class RegistrarProperties(Random random)
         await plan.Store.PutAsync($"{Folder}offsets/0000", $"{ends[stored]}");
         var folder = await ProjectionFolder.ReadAsync(plan.Store, Folder, default);
         var guard = new RollbackGuard(plan);
-        await guard.HandleAsync(SliceRange.All, [new(ends[1].GetOffset(0), _id, ListActor.ToEvent(2, 0, "writer"))], new(), default);
+        await guard.HandleAsync(new(SliceRange.All, [new(ends[1].GetOffset(0), _id, ListActor.ToEvent(2, 0, "writer"))], new(), default));
 
         await guard.ResolveAsync(folder, default);
 
         var isLost = stored == 0 || (isMissing && !(isSameCluster && stored == 1));
         var scenario = $"{new { isSameCluster, isMissing, stored, plan.ContinuesAfterRestore }}";
         ((await folder.ReadAgainAsync(default)).Source?.RaftId == OffsetSource.RolledBack).ShouldBe(isLost, scenario);
-        var mayRepeat = isLost && !(isSameCluster && plan.ContinuesAfterRestore);
-        (await Admin.StopForImportAsync([new(_id, null)], default)).Count.ShouldBe(mayRepeat ? 1 : 0, scenario);
     }
 
     private async Task RunAsync()
@@ -168,7 +169,6 @@ internal sealed class RegistrarProperties(Random random)
         if (isRestored) _site.Restore("first", _site["first"].SaveBackup());
         (await PollAsync()).MayWork.ShouldBe(stored == end && !isRestored);
         (await ReadPositionAsync()).ShouldBe($"{(stored == end ? end : JournalPosition.Start)}");
-        (await Admin.ReadAsync(Name, default))[0].MayContainLostEvents.ShouldBe(stored == end && isRestored);
     }
 
     private async Task OrderAsync()
@@ -230,25 +230,18 @@ internal sealed class RegistrarProperties(Random random)
         (await Admin.ReadAsync(Name, default)).ShouldAllBe(stored => stored.IsIdle);
     }
 
-    /// <summary>An import stops the projection exactly if it stores events of an ID that may have been erased.</summary>
+    /// <summary>An import into a journal that the projection has read does what the operator has said, and only once.</summary>
     private async Task ImportAsync()
     {
-        await WriteAsync();
-        var (file, _) = await _site.Connect().ExportAsync(_id);
-        var erases = !random.OneIn(3);
-        var isRelated = erases && random.OneIn(2);
-        if (erases) await _site.Connect().EraseAsync(_id, default);
-
-        // An older tool does not store the hash of the erased ID.
-        var lacksHash = erases && random.OneIn(3);
-        foreach (var stored in lacksHash ? await Admin.ReadAsync(Name, default) : []) await ErasedIdFilter.ClearAsync(stored, default);
-        var unrelated = ListActor.ToEvent(1, 0, "unrelated") with { Timestamp = long.MaxValue };
-        if (!isRelated) file = [new ExportedEvent(new(0, $"new-{random.Next()}", unrelated))];
-        var stops = isRelated || lacksHash;
-        (await _site.Connect().ImportAsync(file)).StoppedProjections.Count
-            .ShouldBe(stops ? 1 : 0, $"stopped projections after an import with {new { erases, isRelated, lacksHash }}");
-        (await PollAsync()).MayWork.ShouldBe(!stops);
-        (await _site.Connect().ImportAsync(file)).StoppedProjections.ShouldBeEmpty();
+        await Admin.OrderAsync(Name, await WriteAsync(), default);
+        await PollAsync();
+        List<ExportItem> file = [new ExportedEvent(new(0, $"new-{random.Next()}", ListActor.ToEvent(1, 0, "other")))];
+        var choice = random.Pick(ProjectionsOnImport.Stop, ProjectionsOnImport.Deliver);
+        await _site.Connect().ImportAsync(file).ShouldFailAsync();
+        (await PollAsync()).MayWork.ShouldBeTrue();
+        (await _site.Connect().ImportAsync(file, choice)).Imported.ShouldBe(1);
+        (await PollAsync()).MayWork.ShouldBe(choice == ProjectionsOnImport.Deliver);
+        (await _site.Connect().ImportAsync(file)).Projections.Stopped.ShouldBeEmpty();
     }
 
     /// <summary>An order from a backup may have been carried out long ago.</summary>

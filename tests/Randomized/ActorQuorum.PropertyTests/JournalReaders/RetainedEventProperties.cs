@@ -55,9 +55,12 @@ internal sealed class RetainedEventProperties(Random random)
         var stored = await ProjectionRegistration.ReadAsync(Part, $"view{tag}", default);
         var (copies, _) = await Part.NonUrgent.RangeAsync(
             StoreReader.Request(PersistenceKeys.WithPrefix(stored.Keys.RetainedPrefix), 0), default);
-        stored.Counters.KeptBytes.ShouldBe(copies.Kvs.Sum(copy => 256L + copy.Value.Length));
-        return (stored,
-            await new RetainedEvents(Part, stored.Name).ReadAsync(new(Part.NonUrgent), SliceRange.All, 0, long.MaxValue, default));
+        var (notices, _) = await Part.NonUrgent.RangeAsync(
+            StoreReader.Request(PersistenceKeys.WithPrefix(Part.Keys.Key(SlotKeys.NoticeLetter, stored.Keys.Name.Span)), 0), default);
+        stored.Counters.KeptBytes.ShouldBe(copies.Kvs.Concat(notices.Kvs).Sum(copy => 256L + copy.Value.Length));
+        var kept = await new RetainedEvents(Part, stored.Name).ReadAsync(new(Part.NonUrgent), SliceRange.All, 0, long.MaxValue, default);
+        kept.RemoveAll(found => found.IsNotice).ShouldBe(notices.Kvs.Count);
+        return (stored, kept);
     }
 
     private async Task MoveAsync(string? tag)
@@ -108,16 +111,15 @@ internal sealed class RetainedEventProperties(Random random)
         var isNeeded = former.Exists(found => found.PersistenceId == id && IsAhead(before, id, found.Offset));
         (await RetainedEvents.ListWaitingAsync(_journal.Connect(), id, default)).Contains(before.Name).ShouldBe(isNeeded);
         var slices = SliceRange.ForWorker(random.Next(2), 2);
-        (await new RetainedEvents(Part, before.Name).ReadAsync(new(Part.NonUrgent), slices, 0, long.MaxValue, default)).Count
-            .ShouldBe(former.Count(found => slices.Contains(SliceRange.GetSlice(found.PersistenceId))));
+        (await new RetainedEvents(Part, before.Name).ReadAsync(new(Part.NonUrgent), slices, 0, long.MaxValue, default))
+            .Count(found => !found.IsNotice).ShouldBe(former.Count(found => slices.Contains(SliceRange.GetSlice(found.PersistenceId))));
 
         await RetainedEvents.EraseAsync(Part, KeyName.Of(id), revision: 1, default);
-        var (counted, spared) = await ReadAsync(tag);
+        var (_, spared) = await ReadAsync(tag);
         spared.Count.ShouldBe(former.Count, "the late erasure of an earlier incarnation deletes nothing");
         await _journal.EraseAsync(id);
         var (after, kept) = await ReadAsync(tag);
         kept.Select(found => found.Offset).ShouldBe(former.Where(found => found.PersistenceId != id).Select(found => found.Offset));
-        (after.RetainedErasures - counted.RetainedErasures).ShouldBe(isNeeded ? 2 : 0, "it rises before and after the copies are deleted");
         (after.Counters.Erasures > before.Counters.Erasures).ShouldBe(before.Slot.MaxKeptBytes > 0);
     }
 

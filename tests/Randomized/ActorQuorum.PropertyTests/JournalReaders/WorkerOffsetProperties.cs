@@ -50,26 +50,27 @@ internal sealed class WorkerOffsetProperties(Random random)
         var worker = await WorkerOffsets.ClaimAsync(_site.Open("first", hook), Prefix, slices, default);
         _workers.Add(worker);
         foreach (var slice in List(slices)) _owners[slice] = worker;
-        worker.Start.Slices.ShouldBe(slices);
-        var start = worker.Start.GetOffset(0);
+        worker.Positions.Start.Slices.ShouldBe(slices);
+        var start = worker.Positions.Start.GetOffset(0);
         start.ShouldBe(List(slices).Min(slice => _offsets[slice].First));
         foreach (var id in random.Few(10, () => $"{random.Next()}").Where(id => slices.Contains(SliceRange.GetSlice(id))))
         {
             var handled = _offsets[SliceRange.GetSlice(id)].First;
             var offset = Math.Max(start + 1, handled + random.Next(2));
-            worker.HasHandled(new(offset, id, null!)).ShouldBe(offset <= handled);
+            worker.Positions.HavePassed(new(offset, id, null!)).ShouldBe(offset <= handled);
         }
     }
 
     private async Task CommitAsync()
     {
         var worker = random.Pick(_workers.TakeLast(3).ToList());
-        var own = List(worker.Start.Slices).ToList();
+        var own = List(worker.Positions.Start.Slices).ToList();
         var first = _end - random.Next(4);
         var second = _end++ - random.Next(4);
         var holds = !random.OneIn(5);
         var writes = holds ? new() : new StoreTransaction().WhenPresent("never");
-        var commit = worker.TryCommitAsync(writes, worker.Advance(JournalPosition.After(first).With(1, second)), default);
+        var reached = JournalPosition.After(first).With(1, second);
+        var commit = worker.TryCommitAsync(writes, worker.Positions.ConvertAll(position => position.RaiseTo(reached)), default);
         if (own.Exists(slice => _owners[slice] != worker))
         {
             (await Record.ExceptionAsync(() => commit)).ShouldBeOfType<WorkerReplacedException>();

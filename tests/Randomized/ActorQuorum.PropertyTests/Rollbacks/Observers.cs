@@ -28,9 +28,9 @@ internal sealed class Observers
 
         Task Project(ProgramContext program)
         {
-            var plan = new ProjectionPlan(Projection, OpenJournal(program), program.Store, Tag: null, (_, events, _, _) =>
+            var plan = new ProjectionPlan(Projection, OpenJournal(program), program.Store, Tag: null, call =>
             {
-                ReadModel.UnionWith(events.Select(found => found.Event.Timestamp));
+                ReadModel.UnionWith(call.Events.Select(found => found.Event.Timestamp));
                 return Task.CompletedTask;
             })
             {

@@ -224,9 +224,6 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
         }
 
         cluster.RunUntil(() => _observers.ReadModel.Contains(_lastValue), "the projection handles the new event");
-        var stopped = cluster.Run(program =>
-            new ProjectionAdmin(Observers.OpenJournal(program)).StopForImportAsync([new(Observers.PersistenceId, null)], default));
-        Check(stopped.Count == (mustStop ? 1 : 0), "ImportsRepeatNothing", $"expected a stop: {mustStop}, found {stopped.Count}");
     }
 
     private void Check(bool holds, string property, string detail)

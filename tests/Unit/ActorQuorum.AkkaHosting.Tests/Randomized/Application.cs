@@ -13,10 +13,12 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
-/// <summary>A service with settings, a registration, a leader that writes events, and a projection into an outside view.</summary>
+/// <summary>A service with settings, a registration, a leader that writes events, and projections into an outside view and SQL.</summary>
 internal sealed class Application(SimulatedCluster cluster, string name)
 {
     public const string Projection = "view";
+
+    public const string SqlProjection = "table";
 
     /// <summary>The lag that the projection may have, plus the time until a crashed process is noticed.</summary>
     private static readonly TimeSpan s_statedLag = TimeSpan.FromSeconds(5 + 15);
@@ -34,6 +36,12 @@ internal sealed class Application(SimulatedCluster cluster, string name)
     public List<SimulatedProgram> Hosts { get; } = [];
 
     public OutsideView View { get; } = new();
+
+    /// <summary>The read model that keeps its own offset. The finalizers of its connections free it.</summary>
+    public SqlView Table { get; } = new();
+
+    /// <summary>The version that the further projections declare.</summary>
+    public int ExtrasVersion { get; set; }
 
     /// <summary>The host whose leader service has begun last, and that service's token.</summary>
     public (string Host, CancellationToken Token) Leader { get; private set; }
@@ -59,6 +67,10 @@ internal sealed class Application(SimulatedCluster cluster, string name)
                 isProjection ? check.Name.EndsWith(Projection) : !check.Tags.Contains("projection") && !check.Name.StartsWith("akka")))
         .Entries.Values.MinBy(entry => entry.Status);
 
+    public static async Task<HealthReportEntry> CheckAsync(IServiceProvider services, string projection) =>
+        (await services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Name.EndsWith(projection)))
+        .Entries.Values.Single();
+
     public static int GetDiscount(ProgramContext program) =>
         program.Services.GetRequiredService<IOptionsMonitor<Prices>>().CurrentValue.Discount;
 
@@ -69,7 +81,7 @@ internal sealed class Application(SimulatedCluster cluster, string name)
     public void AddHost()
     {
         var workers = 1 + cluster.Random.Next(3);
-        var extras = Extras.ToDictionary();
+        var extras = Extras.Select(extra => (extra.Key, extra.Value, ExtrasVersion)).ToList();
         var host = cluster.StartHost($"{name}-{++Starts}", builder => Register(builder, workers, extras));
         Hosts.Add(host);
         cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 60);
@@ -91,7 +103,7 @@ internal sealed class Application(SimulatedCluster cluster, string name)
         return await actor.Ask<string>(letters, timeout.Token);
     }
 
-    private void Register(HostApplicationBuilder builder, int workers, Dictionary<string, ProjectionQuery> extras)
+    private void Register(HostApplicationBuilder builder, int workers, List<(string, ProjectionQuery, int)> extras)
     {
         builder.AddQuorumClient("quorum").AddQuorumConfiguration("settings/");
         builder.Services.AddOptions<Prices>().BindConfiguration("Prices").KeepLastValid();
@@ -108,14 +120,31 @@ internal sealed class Application(SimulatedCluster cluster, string name)
                     options.Workers = workers;
                     options.MaxLag = options.MaxBackoff = TimeSpan.FromSeconds(5);
                     options.MaxKeptBytes = MaxKeptBytes;
-                }));
+                })
+            .WithQuorumProjection(SqlProjection, ProjectionQuery.ByTag(Account.Tag), AppendAsync, options =>
+            {
+                Table.Configure(options);
+                options.Workers = workers;
+                options.MaxBackoff = TimeSpan.FromSeconds(2);
+            }));
         builder.Services.AddSingleton(this).AddLeaderHostedService<Writer>($"leader-{name}").AddHostedService<Monitor>();
     }
 
-    private AkkaConfigurationBuilder AddExtra(AkkaConfigurationBuilder akka, KeyValuePair<string, ProjectionQuery> extra) =>
+    private static async Task AppendAsync(ProjectionBatch batch)
+    {
+        foreach (var next in batch.Events) await SqlView.AppendAsync(batch.DbTransaction, next.PersistenceId, (string)next.Event);
+    }
+
+    private AkkaConfigurationBuilder AddExtra(AkkaConfigurationBuilder akka, (string Name, ProjectionQuery Query, int Version) extra) =>
         akka.WithQuorumProjection(
-            extra.Key, extra.Value, async batch => Handled.UnionWith(batch.Events.Select(found => (extra.Key, found.PersistenceId))),
-            options => options.Workers = 3);
+            extra.Name, extra.Query, async batch => Handled.UnionWith(batch.Events.Select(found => (extra.Name, found.PersistenceId))),
+            options =>
+            {
+                options.Workers = 3;
+                options.Version = extra.Version;
+                options.AcceptsDeletedEvents = true;
+                options.OnErased = async notice => Handled.Remove((extra.Name, notice.PersistenceId));
+            });
 
     private async Task WriteAsync(ProgramContext program, CancellationToken stop)
     {

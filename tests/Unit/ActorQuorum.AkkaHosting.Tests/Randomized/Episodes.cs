@@ -95,10 +95,20 @@ internal sealed class Episodes(SimulatedCluster cluster, Application shop)
         _operator.Check();
     }
 
+    /// <summary>The SQL database returns to a backup. It can catch up unless events have been deleted since.</summary>
+    public void RestoreDatabase()
+    {
+        shop.Table.SaveBackup();
+        Wait(1 + cluster.Random.Next(8));
+        shop.Table.RestoreBackup();
+        Wait(3);
+        _operator.Check(tableReason: shop.Deletes ? "cannot catch up" : null);
+    }
+
     public void Repair()
     {
         _operator.Repair(Application.Ids[cluster.Random.Next(Application.Ids.Length)]);
-        _operator.Check("import");
+        _operator.Check("import", tableReason: shop.Deletes ? "deleted events" : null);
     }
 
     public void Export() => _operator.ExportWhileSaving();
@@ -115,7 +125,7 @@ internal sealed class Episodes(SimulatedCluster cluster, Application shop)
         cluster.Successor.Start();
         stopped.ForEach(cluster.Restart);
         Wait(25);
-        _operator.Check("restore");
+        _operator.Check("restore", tableReason: "restore");
     }
 
     private async Task TakeLockAsync(QuorumStore store, bool revokes)

@@ -35,8 +35,10 @@ public sealed class HostSearchTests
         ];
         var turn = (int)(cluster.Seed % 8);
         all[random.Next(all.Length)]();
+        if (random.Next(2) == 0) episodes.RestoreDatabase();
         (turn < all.Length ? all[turn] : episodes.Restore)();
-        if (billing is not null) new Operator(cluster, billing).Check(turn < all.Length ? null : "restore");
+        var reason = turn < all.Length ? null : "restore";
+        if (billing is not null) new Operator(cluster, billing).Check(reason, reason);
     }
 
     [Theory]
@@ -51,6 +53,7 @@ public sealed class HostSearchTests
     [InlineData("repair")]
     [InlineData("export")]
     [InlineData("restore")]
+    [InlineData("restored database")]
     public void One_episode_passes_without_other_faults(string name) => FaultSearch.Run((cluster, faults) =>
     {
         var shop = Start(new(cluster, "shop") { Deletes = name is "retention" or "gap", MaxKeptBytes = name == "gap" ? 1 : 1 << 20 }, 2);
@@ -66,6 +69,7 @@ public sealed class HostSearchTests
             "repair" => episodes.Repair,
             "export" => episodes.Export,
             "restore" => episodes.Restore,
+            "restored database" => episodes.RestoreDatabase,
             "two journals" => () => Array.ForEach([shop, billing!], next => new Operator(cluster, next).Check()),
             _ => episodes.LoseDatabase,
         };

@@ -16,11 +16,12 @@ namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 internal sealed class Operator(SimulatedCluster cluster, Application application)
 {
     /// <summary>A healthy view must equal the actors. Any other one needs a reason, and must be right after the decision.</summary>
-    public void Check(string? reason = null)
+    public void Check(string? reason = null, string? tableReason = null)
     {
         application.IsWriting = false;
         cluster.RunFor(TimeSpan.FromSeconds(12));
         var states = Application.Ids.ToDictionary(id => id, id => application.Hosts[0].Run(program => application.UseAsync(program, id)));
+        CheckTable(states, tableReason);
         var reports = application.Hosts.ConvertAll(host => host.Run(program => Application.CheckAsync(program.Services, true)));
         if (reports.Exists(report => report.Status == HealthStatus.Healthy))
         {
@@ -31,7 +32,7 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
         {
             var mayLose = application.MaxKeptBytes < 10_000 && reports[0].Description!.Contains("MaxKeptBytes");
             if (!mayLose) reports[0].Description!.ShouldContain(reason ?? "no problem", customMessage: reports[0].Description);
-            Decide(states);
+            Decide(Application.Projection, states);
             Check();
         }
 
@@ -51,7 +52,7 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
             var items = await ListAsync(new JournalExport(journal.Router, journal).ReadIdAsync(id, default));
             var bytes = items.OfType<ExportedEvent>().Last().Event.Payload.Bytes;
             bytes[Array.LastIndexOf(bytes, (byte)'?')] = (byte)'!';
-            await new IdEraser(journal.Router, id).EraseAsync(waitsForFiles: false, default);
+            await new IdEraser(journal.Router, id) { RequireExportedAsync = () => Task.CompletedTask }.EraseAsync(false, default);
             await new JournalImport(journal.Router, journal, () => items).RunAsync(default);
         });
     }
@@ -75,9 +76,9 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
         }
     });
 
-    public static async Task<List<ExportItem>> ListAsync(IAsyncEnumerable<ExportItem> export)
+    public static async Task<List<T>> ListAsync<T>(IAsyncEnumerable<T> export)
     {
-        List<ExportItem> items = [];
+        List<T> items = [];
         await foreach (var item in export) items.Add(item);
         return items;
     }
@@ -89,18 +90,43 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
         return new(router, chunkBytes: 1024, _ => router);
     }
 
-    /// <summary>Deleted events cannot be read again, so such a view is filled from the actors.</summary>
-    private void Decide(Dictionary<string, string> states) => application.Hosts[0].Run(async program =>
+    /// <summary>The SQL read model must equal the actors unless it names the given reason, and must do so after the decision.</summary>
+    private void CheckTable(Dictionary<string, string> states, string? reason)
+    {
+        var reports = application.Hosts.ConvertAll(host =>
+            host.Run(program => Application.CheckAsync(program.Services, Application.SqlProjection)));
+        if (reports.TrueForAll(report => report.Status == HealthStatus.Healthy))
+        {
+            foreach (var (id, state) in states) application.Table[id].ShouldBe(state, $"the healthy table's row of {id}");
+            return;
+        }
+
+        reports.ForEach(report => report.Description!.ShouldContain(reason ?? "no problem", customMessage: report.Description));
+        Decide(Application.SqlProjection, states);
+        cluster.RunFor(TimeSpan.FromSeconds(8));
+        CheckTable(states, reason: null);
+    }
+
+    /// <summary>Deleted events cannot be read again, so such a read model is filled from the actors.</summary>
+    private void Decide(string name, Dictionary<string, string> states) => application.Hosts[0].Run(async program =>
     {
         var admin = new ProjectionAdmin(Open(program.Services.GetRequiredService<QuorumStore>()).Router);
-        await admin.StopAsync(Application.Projection, default);
-        while (await admin.ReadAsync(Application.Projection, default) is [{ IsIdle: false }])
-            await Task.Delay(TimeSpan.FromMilliseconds(200), program.Time);
+        await admin.StopAsync(name, default);
+        while (await admin.ReadAsync(name, default) is [{ IsIdle: false }]) await Task.Delay(TimeSpan.FromMilliseconds(200), program.Time);
         await Task.Delay(TimeSpan.FromSeconds(1), program.Time);
-        application.View.Acknowledged.Clear();
-        application.View.Rows.Clear();
-        foreach (var (id, state) in states.Where(_ => application.Deletes)) application.View.Rows[id] = (state.Length, state);
-        var target = application.Deletes ? await admin.FindEndAsync(default) : JournalPosition.Start;
-        await admin.OrderAsync(Application.Projection, target, default);
+        var filled = states.Where(_ => application.Deletes);
+        if (name == Application.SqlProjection)
+        {
+            application.Table.Execute("delete from states");
+            foreach (var (id, state) in filled) application.Table.Execute($"insert into states values ('{id}', '{state}')");
+        }
+        else
+        {
+            application.View.Acknowledged.Clear();
+            application.View.Rows.Clear();
+            foreach (var (id, state) in filled) application.View.Rows[id] = (state.Length, state);
+        }
+
+        await admin.OrderAsync(name, application.Deletes ? await admin.FindEndAsync(default) : JournalPosition.Start, default);
     });
 }

@@ -1,5 +1,4 @@
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -106,7 +105,7 @@ public sealed class ProjectionControlTests : ProjectionFixture
         if (step == "erase") Cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
         else Operate(admin => step == "remove" ? admin.RemoveAsync(Name, default) : admin.OrderAsync(Name, null, default));
 
-        (Count('k'), Read("seen")).ShouldBe((0, seen));
+        (Count('k'), Count('g'), Read("seen")).ShouldBe((0, step == "erase" ? 1 : 0, seen));
         ShouldBe(step == "continue" ? HealthStatus.Healthy : HealthStatus.Unhealthy);
     });
 
@@ -138,31 +137,6 @@ public sealed class ProjectionControlTests : ProjectionFixture
     });
 
     [Fact]
-    public void An_import_of_new_ids_does_not_stop_it() => Run(() =>
-    {
-        Start(AppendAsync);
-        ExportItem[] file = [new ExportedEvent(new(0, "a", new(1, 1, "w", "", [], new(4, "", [1]))))];
-
-        Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
-        Cluster.RunFor(TimeSpan.FromSeconds(3));
-
-        Read("seen").ShouldBe("1");
-    });
-
-    [Fact]
-    public void Another_query_under_the_same_name_is_reported_until_a_decision() => Run(() =>
-    {
-        Start(AppendAsync);
-        Cluster.Stop(Host);
-        Start(AppendAsync, tag: "red");
-        ShouldBe(HealthStatus.Unhealthy, "query has changed");
-
-        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
-
-        ShouldBe(HealthStatus.Healthy);
-    });
-
-    [Fact]
     public void A_rebuild_that_makes_progress_is_only_degraded() => Run(() =>
     {
         Write(Record("a", 1, count: 30, ticks: 1));
@@ -181,7 +155,7 @@ public sealed class ProjectionControlTests : ProjectionFixture
         var view = "";
         var last = 0;
         var poison = 0;
-        Start(HandleAsync, batchSize: 1 + random.Next(4));
+        Start(HandleAsync, batchSize: 1 + random.Next(4), set: (options, _) => options.AcceptsDeletedEvents = true);
         for (var step = 0; step < 6; step++)
         {
             Action[] episodes = [Pause, Rebuild, Skip, Jump, Lose];

@@ -4,6 +4,7 @@ using ActorQuorum.Journals.Projections;
 using ActorQuorum.TestKit.Cluster;
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
@@ -28,7 +29,7 @@ internal sealed class ProjectionEpisodes(SimulatedCluster cluster, Application s
         {
             "rename" => () => Retire(successor: "renamed"),
             "remove" => () => Retire(successor: null),
-            "change query" => () => Deploy(Audit, queries[1]),
+            "change query" => () => Deploy(Audit, queries[1], version: 1),
             "rebuild" => Rebuild,
             "import" => Import,
             _ => () => Erase(isStopped: name != "erase"),
@@ -36,11 +37,18 @@ internal sealed class ProjectionEpisodes(SimulatedCluster cluster, Application s
         episode();
         RequireProgress();
         _operator.Check();
+        foreach (var extra in shop.Extras.Keys)
+        {
+            var report = shop.Hosts[0].Run(program => Application.CheckAsync(program.Services, extra));
+            report.Status.ShouldBe(HealthStatus.Healthy, $"code that declares its intent needs no operator: {report.Description}");
+        }
+
         shop.MustStayReady = false;
     }
 
-    private void Deploy(string? projection, ProjectionQuery query)
+    private void Deploy(string? projection, ProjectionQuery query, int version = 0)
     {
+        shop.ExtrasVersion = version;
         shop.Extras.Clear();
         if (projection is not null) shop.Extras[projection] = query;
         foreach (var old in shop.Hosts.ToList())
@@ -83,12 +91,8 @@ internal sealed class ProjectionEpisodes(SimulatedCluster cluster, Application s
             var journal = _operator.Open(program.Store);
             var items = await Operator.ListAsync(new JournalExport(journal.Router, journal).ReadIdAsync(id, default));
             await EraseAsync(program, id);
-
-            // With the same writer or timestamps, these would be the erased events under a new ID, for which a projection must stop.
-            var file = items.OfType<ExportedEvent>()
-                .Select(next => next.Event with { WriterGuid = "unrelated", Timestamp = next.Event.Timestamp + 1 })
-                .Select(next => new ExportedEvent(new(FoundEvent.NoOffset, "imported", next)));
-            await new JournalImport(journal.Router, journal, () => file).RunAsync(default);
+            var file = items.OfType<ExportedEvent>().Select(next => new ExportedEvent(new(FoundEvent.NoOffset, "imported", next.Event)));
+            await new JournalImport(journal.Router, journal, () => file) { Choice = ProjectionsOnImport.Deliver }.RunAsync(default);
         });
         RequireHandled("imported");
     }
@@ -106,8 +110,11 @@ internal sealed class ProjectionEpisodes(SimulatedCluster cluster, Application s
             return await erasing;
         });
         shop.View.Rows.Keys.ShouldContain(id, "an erasure must wait for a projection that is two seconds behind");
-        erased.Remains.Contains($"'{Audit}'").ShouldBe(isStopped, $"only a stopped projection misses the events: {erased.Remains}");
-        if (isStopped) Operate(admin => admin.OrderAsync(Audit, null, default));
+        erased.OvertakenProjections.Contains(Audit).ShouldBe(isStopped, $"only a stopped projection misses the events: {erased.Remains}");
+
+        // The first order ends the stop, and the second accepts the missed events.
+        for (var order = 0; isStopped && order < 2; order++) Operate(admin => admin.OrderAsync(Audit, null, default));
+        cluster.RunUntil(() => shop.Table[id] == "" && !shop.Handled.Contains((Audit, id)), "the callbacks have removed the ID", 15);
     }
 
     private static Task<ErasedId> EraseAsync(ProgramContext program, string id) =>

@@ -22,7 +22,7 @@ public sealed class ProjectionErasureTests : ProjectionFixture
         Cluster.RunFor(TimeSpan.FromSeconds(12));
         var startedAt = Cluster.Now;
 
-        Erase("a").Remains.ShouldContain($"'{Name}'");
+        Erase("a").OvertakenProjections.ShouldBe([Name]);
 
         (Cluster.Now - startedAt).TotalSeconds.ShouldBe(seconds, tolerance: 1);
         Start(AppendAsync);
@@ -38,9 +38,11 @@ public sealed class ProjectionErasureTests : ProjectionFixture
     public void An_erasure_beside_a_blocked_handler_is_reported_unless_the_handler_finishes(string replica) => Run(() =>
     {
         Write(Record("a", 1, count: 1));
-        Start(batch => Task.Delay(TimeSpan.FromSeconds(60), batch.Services.GetRequiredService<TimeProvider>(), batch.CancellationToken));
+        Start(
+            batch => Task.Delay(TimeSpan.FromSeconds(55), batch.Services.GetRequiredService<TimeProvider>(), batch.CancellationToken),
+            set: (options, _) => options.OnErased = _ => Task.CompletedTask);
         Host.Run(program => new JournalAdmin(program.Services.GetRequiredService<ActorSystem>()).EraseAsync("a"))
-            .OvertakenProjections.ShouldBe([Name]);
+            .OvertakenProjections.ShouldBeEmpty();
 
         if (replica == "finishes") Cluster.RunFor(TimeSpan.FromSeconds(60));
         if (replica == "is stopped") Cluster.Stop(Host);
@@ -67,7 +69,7 @@ public sealed class ProjectionErasureTests : ProjectionFixture
 
             Erase("a", isRepair).OvertakenProjections.ShouldBe([Name]);
 
-            (Count('e'), Count('f')).ShouldBe((0, 0));
+            (Count('e'), Count('g'), Count('h')).ShouldBe((0, 1, isRepair ? 1 : 0));
         });
 
     [Fact]
@@ -105,7 +107,7 @@ public sealed class ProjectionErasureTests : ProjectionFixture
 
         Write(Record("a", 3, count: 1));
         Erase("a", isRepair: true).Events.ShouldBe(3);
-        (Count('e'), Count('h'), Count('a')).ShouldBe((0, 0, 0));
+        (Count('e'), Count('n'), Count('a')).ShouldBe((0, 0, 0));
     });
 
     [Fact]

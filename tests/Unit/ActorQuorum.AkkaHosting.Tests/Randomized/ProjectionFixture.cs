@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
@@ -40,12 +41,13 @@ public abstract class ProjectionFixture
         "seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{string.Concat(batch.Events.Select(found => found.SequenceNr))}");
 
     private protected static RecordWrite Record(
-        string id, int first, int count, long ticks = long.MaxValue, int size = 1, string writer = "w")
+        string id, int first, int count, long ticks = long.MaxValue, int size = 1, string writer = "w", string? tag = null)
     {
         const int Bytes = 4;
         var write = new RecordWrite(id, first - 1, default);
         var data = new byte[size];
-        var events = Enumerable.Range(first, count).Select(next => new StoredEvent(next, ticks, writer, "", [], new(Bytes, "", data)));
+        string[] tags = tag is null ? [] : [tag];
+        var events = Enumerable.Range(first, count).Select(next => new StoredEvent(next, ticks, writer, "", tags, new(Bytes, "", data)));
         write.Add([.. events], 0);
         return write;
     }
@@ -107,6 +109,45 @@ public abstract class ProjectionFixture
     private protected ErasedId Erase(string id, bool isRepair = false) => Cluster.Run(program =>
         new IdEraser(Route(program), id) { RequireExportedAsync = isRepair ? () => Task.CompletedTask : null }
             .EraseAsync(waitsForFiles: false, default));
+
+    /// <summary>Erases a persistence ID for a repair, and returns its export.</summary>
+    private protected List<ExportItem> BeginRepair(string id)
+    {
+        var file = Cluster.Run(program =>
+            Operator.ListAsync(new JournalExport(Route(program), new(Route(program), 1024, _ => Route(program))).ReadIdAsync(id, default)));
+        Erase(id, isRepair: true);
+        return file;
+    }
+
+    private protected JournalImport Import(IEnumerable<ExportItem> file, ProjectionsOnImport choice = ProjectionsOnImport.Reject) =>
+        Cluster.Run(async program =>
+        {
+            var import = new JournalImport(Route(program), new(Route(program), 1024, _ => Route(program)), () => file) { Choice = choice };
+            await import.RunAsync(default);
+            return import;
+        });
+
+    private protected void Wait(double seconds) => Cluster.RunFor(TimeSpan.FromSeconds(seconds));
+
+    private protected void StopHost()
+    {
+        Cluster.Stop(Host);
+        Cluster.RunUntil(() => !Host.IsRunning, "the host has stopped");
+    }
+
+    /// <summary>Restarts the node from a copy of its files, which is an older one if <paramref name="beforeRestore"/> writes.</summary>
+    private protected void StartFromCopy(Action? beforeRestore = null)
+    {
+        var node = Cluster.Nodes[0];
+        var copy = node.CopyDirectory();
+        beforeRestore?.Invoke();
+        Cluster.Invariants.AllowForks();
+        Cluster.Crash(node);
+        Cluster.RestoreCopy(node, copy);
+        node.HasCopiedFiles = true;
+        Cluster.Restart(node);
+        Wait(15);
+    }
 
     private protected void Operate(Func<ProjectionAdmin, Task> command)
     {

@@ -1,12 +1,10 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals.Projections;
-using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Hosting;
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
@@ -42,66 +40,6 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         Cluster.RunFor(TimeSpan.FromSeconds(18));
 
         Cluster.Run(program => program.Store.RangeAsync(range)).Entries.Count(claim => claim.Lease == lease).ShouldBe(claims);
-    });
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_changed_query_waits_until_no_replica_runs_the_former_one(bool isOfVersion012) => Run(() =>
-    {
-        const string Folder = "akka-projections/view/";
-        Start(AppendAsync, tag: "red");
-        Cluster.Stop(Host);
-        Cluster.RunFor(TimeSpan.FromSeconds(5));
-        var claim = isOfVersion012 ? "0-1023\n" : $"0-1023 query={ProjectionPlan.GetQueryId("red")}\n";
-        Cluster.Run(program => program.Store.CommitAsync(
-            new StoreTransaction().Put($"{Folder}processes/older", "1").Put($"{Folder}running/older", claim)));
-        Write(Record("a", 1, count: 1));
-
-        Start(AppendAsync);
-
-        Cluster.Run(program => program.Store.RangeAsync(StoreRange.StartingWith($"{Folder}processes/"))).Count.ShouldBe(1);
-        ShouldBe(HealthStatus.Degraded, "the former query");
-        Cluster.Run(program => program.Store.CommitAsync(
-            new StoreTransaction().Delete($"{Folder}processes/older").Delete($"{Folder}running/older")));
-        Cluster.RunUntil(() => Batches.Count > 0, "the new replica works");
-    });
-
-    [Fact]
-    public void A_running_replica_leaves_when_another_query_is_registered_and_running() => Run(() =>
-    {
-        const string Folder = "akka-projections/view/";
-        Start(AppendAsync);
-
-        Cluster.Run(program => program.Store.CommitAsync(new StoreTransaction()
-            .Put($"{Folder}processes/other", "1").Put($"{Folder}running/other", $" query={ProjectionPlan.GetQueryId("red")}\n")));
-        Operate(async admin =>
-        {
-            var stored = (await admin.ReadAsync(Name, default))[0];
-            await stored.TryReplaceAsync(stored with { Slot = stored.Slot with { Tag = "red" } }, default);
-        });
-        Cluster.RunFor(TimeSpan.FromSeconds(5));
-
-        Cluster.Run(program => program.Store.RangeAsync(StoreRange.StartingWith($"{Folder}processes/"))).Count.ShouldBe(1);
-        ShouldBe(HealthStatus.Degraded, "the former query");
-    });
-
-    [Theory]
-    [InlineData("red")]
-    [InlineData(null)]
-    public void A_pending_order_to_resume_does_not_accept_a_later_change_of_the_query(string? nextTag) => Run(() =>
-    {
-        Start(AppendAsync, tag: "red");
-        Operate(admin => admin.StopAsync(Name, default));
-        Cluster.Stop(Host);
-        Cluster.RunFor(TimeSpan.FromSeconds(5));
-        Operate(admin => admin.OrderAsync(Name, null, default));
-
-        Start(AppendAsync, tag: nextTag);
-
-        Cluster.RunFor(TimeSpan.FromSeconds(5));
-        var stored = Cluster.Run(program => ReadAsync(Admin(program)));
-        (stored.HasOrder, stored.Defects).ShouldBe((false, nextTag is null ? Defects.ChangedQuery : Defects.None));
     });
 
     [Fact]

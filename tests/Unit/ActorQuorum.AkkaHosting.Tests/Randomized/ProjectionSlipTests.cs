@@ -1,9 +1,7 @@
 using System.Text;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
-using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Calls;
 using Microsoft.Extensions.DependencyInjection;
@@ -54,39 +52,6 @@ public sealed class ProjectionSlipTests : ProjectionFixture
     });
 
     [Theory]
-    [InlineData(2, true)]
-    [InlineData(3, true)]
-    [InlineData(3, false)]
-    public void Erased_copies_are_a_gap_if_their_id_returns(int deleted, bool imports) => Run(() =>
-    {
-        Start(AppendAsync);
-        Operate(admin => admin.StopAsync(Name, default));
-        Write(Record("a", 1, count: 3));
-        Delete(deleted);
-        Cluster.Run(async program =>
-        {
-            var router = Route(program);
-            var snapshots = new SlicedSnapshots(router, 1024, _ => router);
-            List<ExportItem> items = [];
-            await foreach (var item in new JournalExport(router, snapshots).ReadIdAsync("a", default)) items.Add(item);
-            await new IdEraser(router, "a").EraseAsync(waitsForFiles: false, default);
-            if (imports) await new JournalImport(router, snapshots, () => items).RunAsync(default);
-        });
-
-        Operate(admin => admin.OrderAsync(Name, null, default));
-        ShouldBe(HealthStatus.Unhealthy, imports ? "lacks deleted events" : "behind. Events were erased before");
-        Operate(admin => admin.OrderAsync(Name, null, default));
-        ShouldBe(HealthStatus.Healthy);
-
-        Operate(admin => admin.MarkGapsAsync(["unrelated"], default));
-        ShouldBe(HealthStatus.Healthy);
-
-        // The erased copies can also have been those of an id that is imported later.
-        Operate(admin => admin.MarkGapsAsync(["a"], default));
-        ShouldBe(HealthStatus.Unhealthy, "lacks deleted events");
-    });
-
-    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void Another_store_gets_the_name_only_after_its_removal(bool hasOldOffsets) => Run(() =>
@@ -99,7 +64,11 @@ public sealed class ProjectionSlipTests : ProjectionFixture
         Write(Record("a", 2, count: 1));
         Delete(to: 2);
 
-        Start(AppendAsync, set: (options, store) => options.Store = store.WithGatewayDecorator(inner => new OtherCluster(inner)));
+        Start(AppendAsync, set: (options, store) =>
+        {
+            options.Store = store.WithGatewayDecorator(inner => new OtherCluster(inner));
+            options.AcceptsDeletedEvents = true;
+        });
         ShouldBe(HealthStatus.Degraded, "another store");
         Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
         (Read("seen"), Count('k')).ShouldBe(("12", 1));
@@ -179,53 +148,16 @@ public sealed class ProjectionSlipTests : ProjectionFixture
 
         ShouldBe(HealthStatus.Healthy);
         Read("seen").ShouldBe("12");
-        Cluster.Run(program => Admin(program).StopForImportAsync([new("other", null)], default)).Count
-            .ShouldBe(isInBackup && !continues ? 1 : 0, "only a read model that can contain lost events stops for any import");
-    });
-
-    [Fact]
-    public void A_worker_drops_the_copies_that_are_erased_after_it_has_read_them() => Run(() =>
-    {
-        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
-        Write(Record("a", 1, count: 19));
-        Delete(to: 19);
-        Start(batch => Task.Delay(TimeSpan.FromSeconds(3), batch.Services.GetRequiredService<TimeProvider>()), batchSize: 1);
-
-        Cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
-        Cluster.RunFor(TimeSpan.FromSeconds(1.5));
-        Batches.ShouldNotBeEmpty();
-        Batches.Clear();
-        Cluster.RunFor(TimeSpan.FromSeconds(10));
-
-        Batches.ShouldBeEmpty();
-        ShouldBe(HealthStatus.Unhealthy, "is 0 s behind. Events were erased before");
-    });
-
-    [Fact]
-    public void A_stop_does_not_hide_another_query() => Run(() =>
-    {
-        Start(AppendAsync);
-        Operate(admin => admin.StopAsync(Name, default));
-        StopHost();
-        Start(AppendAsync, tag: "red");
-
-        ShouldBe(HealthStatus.Unhealthy, "operator has stopped.*query has changed");
     });
 
     private int CountWarningsOfNew(string name, bool continues) => Cluster.Run(async program =>
     {
         var warnings = 0;
-        var plan = new ProjectionPlan(name, Route(program), program.Store, null, (_, _, _, _) => Task.CompletedTask)
+        var plan = new ProjectionPlan(name, Route(program), program.Store, null, _ => Task.CompletedTask)
         {
             ContinuesAfterRestore = continues, Failed = _ => warnings++,
         };
         await ProjectionFolder.OpenAsync(plan, default);
         return warnings;
     });
-
-    private void StopHost()
-    {
-        Cluster.Stop(Host);
-        Cluster.RunUntil(() => !Host.IsRunning, "the host has stopped");
-    }
 }

@@ -17,7 +17,7 @@ public sealed class BatchRunnerTests : VirtualTimeTests
     private QuorumStore Store => field ??= Journal.Open("first");
 
     private BatchRunner Runner => field ??= new(
-        new("p", Journal.Connect().Journal, Store, Tag: null, (_, _, writes, _) => _handle(writes.Put("written", "")))
+        new("p", Journal.Connect().Journal, Store, Tag: null, call => _handle(call.Writes.Put("written", "")))
         {
             BatchSize = 8, Failed = _warnings.Add, IsInActor = () => _isInActor,
         },
@@ -96,6 +96,6 @@ public sealed class BatchRunnerTests : VirtualTimeTests
     private async Task<bool> TryRunAsync(int events)
     {
         var offsets = await WorkerOffsets.ClaimAsync(Store, "offsets/", SliceRange.All, default);
-        return await Runner.TryRunAsync([.. new FoundEvent[events]], offsets, [JournalPosition.After(++_offset)], default);
+        return await Runner.TryRunAsync([.. new FoundEvent[events]], isReplay: false, offsets, [JournalPosition.After(++_offset)], default);
     }
 }

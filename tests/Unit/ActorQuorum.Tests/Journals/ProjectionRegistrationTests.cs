@@ -31,13 +31,15 @@ public sealed class ProjectionRegistrationTests : VirtualTimeTests
         await ChangeAsync(First, stored => stored with
         {
             Slot = stored.Slot with { Positions = ProjectionSlot.At(99) }, Halt = Halt.ByOperator, Order = 5, OffsetsIn = 6,
+            HasQuery = true, Version = 2, HandlesErasuresSince = long.MaxValue,
         });
 
         await new JournalGrowth(Journal.Connect().Journal).AddAsync("second", "second", clusterToDrain: null, default);
 
         var parts = (await Journal.Connect().Journal.RequireAllAsync(default)).Parts;
         var copy = await ReadAsync(parts[1]);
-        (copy.Halt, copy.Order, copy.OffsetsIn, copy.MayContainLostEvents).ShouldBe((Halt.ByOperator, 5, 6, false));
+        (copy.Halt, copy.Order, copy.OffsetsIn, copy.HasQuery, copy.Version).ShouldBe((Halt.ByOperator, 5, 6, true, 2));
+        copy.HandlesErasuresSince.ShouldBeInRange(1, copy.ReadAt);
         copy.Slot.Positions.ShouldBe(ProjectionSlot.At(0));
         await ChangeAsync(parts[1], stored => stored with { Order = 7 });
         await ProjectionRegistration.CopyAllAsync(parts[0], parts[1], default);

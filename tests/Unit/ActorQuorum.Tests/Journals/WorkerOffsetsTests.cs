@@ -16,14 +16,14 @@ public sealed class WorkerOffsetsTests
         for (var worker = 0; worker < 256; worker++)
         {
             many.Add(await WorkerOffsets.ClaimAsync(_fixture.Store, Prefix, SliceRange.ForWorker(worker, 256), default));
-            await many[^1].TryCommitAsync(new(), many[^1].Advance(JournalPosition.After(10 + worker)), default);
+            await many[^1].TryCommitAsync(new StoreTransaction(), Advance(many[^1], 10 + worker), default);
         }
 
         var one = await WorkerOffsets.ClaimAsync(_fixture.Store, Prefix, SliceRange.All, default);
 
-        one.Start.ToString().ShouldBe("0-1023:0:10");
-        await Should.ThrowAsync<WorkerReplacedException>(many[0].TryCommitAsync(new(), many[0].Positions, default));
-        await one.TryCommitAsync(new(), one.Advance(JournalPosition.After(300)), default);
+        one.Positions.Start.ToString().ShouldBe("0-1023:0:10");
+        await Should.ThrowAsync<WorkerReplacedException>(many[0].TryCommitAsync(new StoreTransaction(), many[0].Positions, default));
+        await one.TryCommitAsync(new StoreTransaction(), Advance(one, 300), default);
         (await _fixture.Store.RangeAsync(StoreRange.StartingWith(Prefix))).Entries.Single().Value.ToString().ShouldBe("0-1023:0:300");
     }
 
@@ -37,4 +37,7 @@ public sealed class WorkerOffsetsTests
 
         error.Message.ShouldContain("each slice once");
     }
+
+    private static List<JournalPosition> Advance(WorkerOffsets worker, long offset) =>
+        worker.Positions.ConvertAll(position => position.RaiseTo(JournalPosition.After(offset)));
 }

@@ -5,7 +5,8 @@ namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A journal step that begins to erase a persistence ID, which means removing it without a trace. It marks the <see cref="IdRecord"/>, so
-/// that writes and recoveries are rejected until the erasure finally removes the record.
+/// that writes and recoveries are rejected until the erasure finally removes the record. The ID's owner gets an
+/// <see cref="AnnounceErasureStep"/> instead, except in logs from before that step.
 /// </summary>
 /// <param name="Id">The persistence ID.</param>
 /// <param name="RequiresOwnership">
@@ -26,9 +27,6 @@ internal sealed record BeginErasureStep(KeyName Id, bool RequiresOwnership) : IJ
     {
         if (RequiresOwnership && !context.Owns(Id)) return ChangeResult.OtherCluster;
         var exists = context.Find(context.Keys.Head(Id)) is not null;
-
-        // Count the erasure for the journal's projections. If the ID's events are imported again later, they get new offsets, and the count
-        // tells a projection that it may receive them twice.
         if (exists) ProjectionRetention.CountErasure(context);
         if (RequiresOwnership || exists) context.Put(Id, IdRecord.None with { IsErasing = true });
         return ChangeResult.Done;

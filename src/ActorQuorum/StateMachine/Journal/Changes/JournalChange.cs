@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using ActorQuorum.Commands;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Journal.Changes;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
@@ -70,7 +71,13 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     /// <inheritdoc cref="MapChange.RaftId"/>
     public long RaftId { get; private init; }
 
-    public bool IsForProjection => Step is UpdateSlotStep or ReleaseRetainedEventsStep;
+    /// <summary>The feature level that the step needs.</summary>
+    public int Level => Step switch
+    {
+        AnnounceErasureStep or AwaitRepairStep => FeatureLevel.JournalLosses,
+        UpdateSlotStep or ReleaseRetainedEventsStep => FeatureLevel.Projections,
+        _ => FeatureLevel.IdRecords,
+    };
 
     /// <summary>Returns null if the request is malformed.</summary>
     public static JournalChange? Read(ReadOnlyMemory<byte> request)
@@ -95,6 +102,8 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
                 DetachRestoredClusterStep.Kind => DetachRestoredClusterStep.Read(ref reader),
                 UpdateSlotStep.Kind => UpdateSlotStep.Read(ref reader, request),
                 ReleaseRetainedEventsStep.Kind => ReleaseRetainedEventsStep.Read(ref reader, request),
+                AnnounceErasureStep.Kind => AnnounceErasureStep.Read(ref reader, request),
+                AwaitRepairStep.Kind => AwaitRepairStep.Read(ref reader, request),
                 _ => throw reader.Corrupt(),
             };
             return reader.IsAtEnd && PersistenceKeys.IsName(prefix)
@@ -130,11 +139,12 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     }
 
     /// <inheritdoc cref="IJournalStep.Apply"/>
-    public WriteOutcome Apply(IKeyIndex index, long revision, bool hasProjections)
+    public WriteOutcome Apply(IKeyIndex index, long revision, int level, long? skippedTo)
     {
         var context = new JournalChangeContext(index, Keys, revision, JournalShare.Find(index, Keys.Share.Span), RaftId)
         {
-            HasProjections = hasProjections, AvailableBytes = AvailableBytes,
+            HasProjections = level >= FeatureLevel.Projections, RecordsDroppedEvents = level >= FeatureLevel.JournalLosses,
+            SkippedTo = skippedTo, AvailableBytes = AvailableBytes,
         };
 
         // A restored cluster rejects all steps until it is accepted back into the journal, except the step that detaches it from the

@@ -32,6 +32,12 @@ internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys
     /// <summary>Whether the feature level permits projections.</summary>
     public bool HasProjections { get; init; }
 
+    /// <summary>Whether the feature level permits <see cref="Slots.SlotCounters.DroppedTo"/>.</summary>
+    public bool RecordsDroppedEvents { get; init; }
+
+    /// <summary>See <see cref="IssueContext.SkippedTo"/>.</summary>
+    public long? SkippedTo { get; init; }
+
     /// <inheritdoc cref="JournalChange.AvailableBytes"/>
     public long AvailableBytes { get; init; }
 
@@ -44,6 +50,10 @@ internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys
         Find(keys.Head(id)) is { } head ? IdRecord.Decode(head.Key, head.Value.Span, head.CreateRevision) : IdRecord.None;
 
     public KeyVersion? Find(ByteString key) => index.TryFind(key.Span, out var found) ? found.Newest : null;
+
+    /// <summary>Issues an offset after all stored events.</summary>
+    /// <exception cref="InvalidDataException">The stored offsets are corrupt. The index is then unchanged.</exception>
+    public long IssueOffset() => OffsetIssuer.IssueOne(index, keys, new(revision, raftId, Time: 0, SkippedTo));
 
     public void Put(KeyName id, IdRecord record) => Put(keys.Head(id), record.Encode());
 

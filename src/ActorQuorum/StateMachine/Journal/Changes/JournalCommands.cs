@@ -33,26 +33,30 @@ internal static class JournalCommands
     /// members do.
     /// </summary>
     public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) =>
-        kind == CommandKind.ChangeJournal && level < FeatureLevel.Projections && JournalChange.Read(request) is { IsForProjection: true }
+        kind == CommandKind.ChangeJournal && level < FeatureLevel.Current
+        && JournalChange.Read(request)?.Level > Math.Max(level, FeatureLevel.IdRecords)
             ? default
             : AppendBatch.AtLevel(level, kind, request);
 
+    /// <summary>Applies a command. <paramref name="lastSkip"/> is the revision to which the store has last skipped, or zero.</summary>
     /// <exception cref="ValueUnavailableException">A needed value is not cached or is corrupt. The index is unchanged.</exception>
-    public static WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request, long revision, int level)
+    public static WriteOutcome Apply(
+        IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request, long revision, int level, long lastSkip)
     {
         Invariant.Check(Command.IsForJournal(kind), $"{kind} is not a command of a journal");
         var supportsMultipleClusters = level >= FeatureLevel.JournalClusters;
+        long? skippedTo = level >= FeatureLevel.JournalLosses ? lastSkip : null;
         var before = index.Freeze();
         try
         {
             var outcome = kind switch
             {
-                CommandKind.Append => Append(index, request, revision, level),
+                CommandKind.Append => Append(index, request, revision, level, skippedTo),
                 CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision, canErase: supportsMultipleClusters),
                 CommandKind.MapJournal => MapChange.Read(request)?.Apply(index, revision, level >= FeatureLevel.IdRecords),
                 CommandKind.PurgeJournal => JournalPurge.Read(request)?.Begin(index, revision),
                 CommandKind.NoteDelete => DeleteMarker.Read(request)?.Apply(index, revision),
-                CommandKind.ChangeJournal => JournalChange.Read(request)?.Apply(index, revision, level >= FeatureLevel.Projections),
+                CommandKind.ChangeJournal => JournalChange.Read(request)?.Apply(index, revision, level, skippedTo),
                 _ => RecordTrim.Read(request)?.Apply(index, revision),
             };
             return outcome ?? new(Rejection.MalformedMessage);
@@ -68,10 +72,10 @@ internal static class JournalCommands
         }
     }
 
-    private static WriteOutcome? Append(IKeyIndex index, ReadOnlyMemory<byte> request, long revision, int level)
+    private static WriteOutcome? Append(IKeyIndex index, ReadOnlyMemory<byte> request, long revision, int level, long? skippedTo)
     {
         if (AppendBatch.Read(request) is not { } batch) return null;
         var share = level >= FeatureLevel.JournalClusters ? JournalShare.Find(index, batch.Keys.Share.Span) : null;
-        return new AppendApplier(index, batch, revision, share, hasIdRecords: level >= FeatureLevel.IdRecords).Apply();
+        return new AppendApplier(index, batch, revision, share, hasIdRecords: level >= FeatureLevel.IdRecords, skippedTo).Apply();
     }
 }

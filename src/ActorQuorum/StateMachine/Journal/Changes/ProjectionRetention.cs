@@ -30,16 +30,20 @@ internal static class ProjectionRetention
             var counters = storedCounters;
             foreach (var entry in deleted.Entries.Where(entry => entry.Tag.Span.SequenceEqual(tag.Span)))
             {
-                if (deleted.FindOffset(context.Index, entry) is not { } offset || !slot.Needs(deleted.Id, offset)) continue;
+                if (deleted.FindOffset(context.Index, entry) is not { } offset) continue;
+                if (!slot.Needs(deleted.Id, offset))
+                {
+                    counters = Drop(context, counters, offset);
+                    continue;
+                }
+
                 var key = keys.GetRetainedKey(offset, deleted.Id, entry.LastSequenceNr);
 
                 // Keep an existing copy, because one that was made before a trim has more events.
                 if (writes.ContainsKey(key) || context.Find(key) is not null) continue;
                 if (context.Find(context.Keys.Record(deleted.Id, entry.LastSequenceNr)) is not { } record) continue;
-                var keptBytes = counters.KeptBytes + SlotCounters.KeyBytes + record.ValueLength;
-                var fits = keptBytes <= slot.MaxKeptBytes;
-                if (fits) writes[key] = record.Value.ToArray();
-                counters = fits ? counters with { KeptBytes = keptBytes } : counters with { Losses = counters.Losses + 1 };
+                if (TryReserve(ref counters, slot, record.ValueLength)) writes[key] = record.Value.ToArray();
+                else counters = Drop(context, counters, offset);
             }
 
             if (counters != storedCounters) writes[keys.Counters] = counters.Encode();
@@ -65,9 +69,26 @@ internal static class ProjectionRetention
     }
 
     /// <summary>
-    /// Increments the erasure counter of each slot. Erasing removes a persistence ID without a trace, so its events could be imported again
-    /// under new offsets. The counter tells a projection that it may then receive them twice.
+    /// Stores an erasure notice for each slot that has space for it. The erasure drops the ID's events, all of which precede the notice.
     /// </summary>
+    public static void LeaveNotices(JournalChangeContext context, KeyName id, string persistenceId)
+    {
+        if (ReadSlots(context) is not { } slots) return;
+        var offset = context.IssueOffset();
+        var notice = new PackedWriter().Text(persistenceId).Written.ToArray();
+        foreach (var (keys, slot, stored) in slots)
+        {
+            var counters = Drop(context, stored, offset) with { Erasures = stored.Erasures + 1 };
+            if (TryReserve(ref counters, slot, notice.Length)) context.Put(keys.GetNoticeKey(offset, id), notice);
+            context.Put(keys.Counters, counters.Encode());
+        }
+    }
+
+    /// <summary>Records that the event or notice at an offset can no longer be read.</summary>
+    public static SlotCounters Drop(JournalChangeContext context, SlotCounters counters, long offset) =>
+        context.RecordsDroppedEvents ? counters with { DroppedTo = Math.Max(counters.DroppedTo, offset) } : counters;
+
+    /// <summary>Increments the erasure counter of each slot.</summary>
     public static void CountErasure(JournalChangeContext context)
     {
         foreach (var (keys, _, counters) in ReadSlots(context) ?? [])
@@ -76,6 +97,15 @@ internal static class ProjectionRetention
 
     public static SlotCounters ReadCounters(JournalChangeContext context, SlotKeys keys) =>
         context.Find(keys.Counters) is { } stored ? SlotCounters.Decode(stored.Key, stored.Value.Span) : default;
+
+    /// <summary>Counts a value as retained if it fits within the slot's limit, and otherwise as a loss.</summary>
+    private static bool TryReserve(ref SlotCounters counters, ProjectionSlot slot, long valueBytes)
+    {
+        var keptBytes = counters.KeptBytes + SlotCounters.KeyBytes + valueBytes;
+        var fits = keptBytes <= slot.MaxKeptBytes;
+        counters = fits ? counters with { KeptBytes = keptBytes } : counters with { Losses = counters.Losses + 1 };
+        return fits;
+    }
 
     /// <summary>
     /// Describes a trim as a delete of its whole record, so that both are handled alike. Returns null if there is no trim or no record.

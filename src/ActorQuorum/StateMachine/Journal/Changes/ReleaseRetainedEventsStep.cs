@@ -4,15 +4,15 @@ using ActorQuorum.StateMachine.Journal.Slots;
 namespace ActorQuorum.StateMachine.Journal.Changes;
 
 /// <summary>
-/// A journal step that deletes the copies of deleted events which <see cref="ProjectionRetention"/> retained for a projection, once the
-/// projection has processed them or their persistence ID is erased.
+/// A journal step that deletes the copies of deleted events and the erasure notices which <see cref="ProjectionRetention"/> retained for a
+/// projection, once the projection has processed them or the copies' persistence ID is erased.
 /// </summary>
 /// <param name="Name">The name of the projection.</param>
 /// <param name="ModifiedAt">
 /// The expected modification revision of the projection's slot (the key that stores its position), or zero to skip that check during an
 /// erasure.
 /// </param>
-/// <param name="Records">The event records whose copies are deleted. Their revisions are ignored.</param>
+/// <param name="Records">The notices, and the event records whose copies are deleted. Their revisions are ignored.</param>
 internal sealed record ReleaseRetainedEventsStep(KeyName Name, long ModifiedAt, List<IndexEntry> Records) : IJournalStep
 {
     public const int Kind = 7;
@@ -40,7 +40,10 @@ internal sealed record ReleaseRetainedEventsStep(KeyName Name, long ModifiedAt, 
         var freedBytes = 0L;
         foreach (var record in Records)
         {
-            if (context.Find(keys.GetRetainedKey(record.LastOffset, record.Id, record.LastSequenceNr)) is not { } kept) continue;
+            var kept = context.Find(keys.GetRetainedKey(record.LastOffset, record.Id, record.LastSequenceNr))
+                ?? context.Find(keys.GetNoticeKey(record.LastOffset, record.Id));
+            if (kept is null) continue;
+            counters = ProjectionRetention.Drop(context, counters, record.LastOffset);
             freedBytes += SlotCounters.KeyBytes + kept.ValueLength;
             context.Index.Delete(kept, context.Revision);
         }

@@ -56,21 +56,31 @@ internal sealed record ProjectionSlot(string? Tag, long MaxKeptBytes, List<Slice
 /// The counters of a <see cref="ProjectionSlot"/>. They have their own key, which only the state machine writes, so that a delete never
 /// conflicts with an update of the slot.
 /// </summary>
-/// <param name="KeptBytes">The size of the retained event records.</param>
-/// <param name="Losses">The number of needed records that exceeded the limit and were not retained.</param>
+/// <param name="KeptBytes">The size of the retained event records and erasure notices.</param>
+/// <param name="Losses">The number of needed records and notices that exceeded the limit and were not retained.</param>
 /// <param name="Erasures">The number of erasures of persistence IDs that have begun.</param>
 internal readonly record struct SlotCounters(long KeptBytes, long Losses, long Erasures)
 {
     /// <summary>The overhead that is counted for each retained record, in addition to its value.</summary>
     public const int KeyBytes = 256;
 
+    /// <summary>
+    /// The highest offset of an event or notice for the projection that the journal no longer has, or zero. A read model that returns to a
+    /// lower offset cannot catch up.
+    /// </summary>
+    public long DroppedTo { get; init; }
+
     /// <summary>An empty value stands for a missing key.</summary>
     public static SlotCounters Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (value.IsEmpty) return default;
         var reader = new PackedReader(key, value);
-        return new(reader.Number(), reader.Number(), reader.Number());
+        return new(reader.Number(), reader.Number(), reader.Number()) { DroppedTo = reader.IsAtEnd ? 0 : reader.Number() };
     }
 
-    public byte[] Encode() => new PackedWriter().Number(KeptBytes).Number(Losses).Number(Erasures).Written.ToArray();
+    public byte[] Encode()
+    {
+        var writer = new PackedWriter().Number(KeptBytes).Number(Losses).Number(Erasures);
+        return (DroppedTo == 0 ? writer : writer.Number(DroppedTo)).Written.ToArray();
+    }
 }

@@ -5,8 +5,8 @@ using Google.Protobuf;
 namespace ActorQuorum.StateMachine.Journal.Slots;
 
 /// <summary>
-/// Builds the journal keys of one projection: its slot (its stored position), its counters, and the copies of deleted events that are
-/// retained until it has processed them.
+/// Builds the journal keys of one projection: its slot (its stored position), its counters, and the copies of deleted events and the
+/// erasure notices that are retained until it has processed them.
 /// </summary>
 internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
 {
@@ -18,6 +18,9 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
 
     /// <summary>The letter that identifies the keys of retained copies.</summary>
     public const char RetainedLetter = 'k';
+
+    /// <summary>The letter that identifies the keys of erasure notices, which have the same layout as those of copies.</summary>
+    public const char NoticeLetter = 'g';
 
     /// <summary>The key of the <see cref="ProjectionSlot"/>.</summary>
     public ByteString Slot => Journal.Key(Letter, Name.Span);
@@ -40,12 +43,14 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
     /// Returns the key of a retained copy: the projection's name, the offset of the record's last event, the persistence ID and the
     /// sequence number.
     /// </summary>
-    public ByteString GetRetainedKey(long lastOffset, KeyName id = default, long lastSequenceNr = 0)
+    public ByteString GetRetainedKey(long lastOffset, KeyName id = default, long lastSequenceNr = 0, char letter = RetainedLetter)
     {
         byte[] rest = [.. Name.Span, .. stackalloc byte[sizeof(long)], .. id.Span];
         BinaryPrimitives.WriteInt64BigEndian(rest.AsSpan(Name.Span.Length), lastOffset);
-        return Journal.Key(RetainedLetter, rest, lastSequenceNr);
+        return Journal.Key(letter, rest, lastSequenceNr);
     }
+
+    public ByteString GetNoticeKey(long offset, KeyName id) => GetRetainedKey(offset, id, letter: NoticeLetter);
 
     /// <summary>Parses a key from <see cref="GetRetainedKey"/>.</summary>
     public IndexEntry ParseRetainedKey(ByteString key)

@@ -1,9 +1,7 @@
 using System.Diagnostics.Metrics;
 using ActorQuorum.AkkaHosting.Persistence.Access;
-using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Scheduling;
-using ActorQuorum.Stores;
 using Akka;
 using Akka.Actor;
 using Akka.DependencyInjection;
@@ -141,6 +139,11 @@ internal sealed class HostedProjection(
         var log = Logging.GetLogger(system, MeterName);
         return new(name, journal.Router, store, query.Tag, HandleAsync)
         {
+            HandleErasureAsync = options.OnErased is { } onErased ? call => CallAsync(call, scope => onErased(new(scope))) : null,
+            Database = options.Database,
+            Version = options.Version,
+            AcceptsDeletedEvents = options.AcceptsDeletedEvents,
+            HandlerTimeout = options.HandlerTimeout,
             BatchSize = options.BatchSize,
             ContinuesAfterRestore = options.ContinuesAfterRestore,
             MaxBackoff = options.MaxBackoff,
@@ -151,19 +154,16 @@ internal sealed class HostedProjection(
             IsInActor = () => !ActorCell.GetCurrentSelfOrNoSender().IsNobody(),
         };
 
-        async Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> found, StoreTransaction writes, CancellationToken stop)
+        Task HandleAsync(HandlerCall call)
         {
-            List<EventEnvelope> events = [.. found.SelectMany(journal.ToEnvelopes)];
-            if (events.Count == 0) return;
+            List<EventEnvelope> events = [.. call.Events.SelectMany(journal.ToEnvelopes)];
+            return events.Count == 0 ? Task.CompletedTask : CallAsync(call, scope => handle(new(events, scope)));
+        }
+
+        async Task CallAsync(HandlerCall call, Func<HandlerScope, Task> handler)
+        {
             var scope = scopes.CreateAsyncScope();
-            await using (scope.ConfigureAwait(false))
-            {
-                await handle(new()
-                {
-                    Events = events, Transaction = writes, Store = store, Services = scope.ServiceProvider, Slices = slices,
-                    CancellationToken = stop,
-                }).ConfigureAwait(false);
-            }
+            await using (scope.ConfigureAwait(false)) await handler(new(call, store, scope.ServiceProvider)).ConfigureAwait(false);
         }
     }
 }

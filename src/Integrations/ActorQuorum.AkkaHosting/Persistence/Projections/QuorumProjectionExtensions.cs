@@ -23,7 +23,10 @@ public static class QuorumProjectionExtensions
     /// starts at the first event.
     /// </param>
     /// <param name="query">The events that the handler receives.</param>
-    /// <param name="handle">Handles a batch. Its writes to <see cref="ProjectionBatch.Transaction"/> happen exactly once.</param>
+    /// <param name="handle">
+    /// Handles a batch. Its writes to <see cref="ProjectionBatch.Transaction"/>, or to <see cref="ProjectionBatch.DbTransaction"/> if the
+    /// projection has a database, happen exactly once.
+    /// </param>
     /// <param name="configure">A callback that changes the settings, or null.</param>
     /// <returns>The same builder.</returns>
     /// <exception cref="ArgumentException">The name or a setting is invalid, or the name is in use.</exception>

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using Akka;
@@ -44,10 +45,30 @@ public sealed class QuorumReadJournal
         var settings = new PluginSettings(system.Settings.Config.GetConfig(journal), PluginSettings.JournalSection);
         var router = PluginConnections.Of(system).GetRouter(settings.KeyPrefix);
         (_system, _adapters) = (system, Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal));
-        (_current, _live) = (new(router, IsLive: false), new(router, IsLive: true));
+        _current = new(router, IsLive: false) { Repairs = RepairCheck.WhileRunning };
+        _live = _current with { IsLive = true };
     }
 
     internal JournalRouter Router => _live.Router;
+
+    /// <summary>
+    /// Waits until a projection has handled everything that a persistence ID has stored so far, so that you can read your own write from
+    /// its read model. The projection can run in any replica. Call this after the actor has confirmed the write.
+    /// </summary>
+    /// <param name="projection">The name that was passed to <c>WithQuorumProjection</c>.</param>
+    /// <param name="persistenceId">The persistence ID. Events that the projection's query does not select are not waited for.</param>
+    /// <param name="timeout">The maximum wait.</param>
+    /// <param name="cancellationToken">Stops the wait.</param>
+    /// <returns>A task that completes when the projection has committed those events, or the notice of the ID's erasure.</returns>
+    /// <exception cref="TimeoutException">The projection is stopped, failing or too far behind.</exception>
+    /// <exception cref="QuorumException">The journal has no such projection, or a cluster does not respond.</exception>
+    public Task WaitForProjectionAsync(
+        string projection, string persistenceId, TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(projection);
+        ArgumentNullException.ThrowIfNull(persistenceId);
+        return new ProjectionWait(Router, projection, persistenceId).RunAsync(timeout, cancellationToken);
+    }
 
     /// <summary>Returns a read journal whose queries can skip events that cannot be read.</summary>
     /// <param name="skips">Called for each unreadable event. It returns true to skip the event, or false to fail the stream.</param>
@@ -144,6 +165,7 @@ public sealed class QuorumReadJournal
     {
         // Validate here, so that an offset that was issued for different slices fails the call instead of the stream.
         var start = position.For(queries.Slices);
+        if (start.Offsets.Any(offset => offset != 0)) queries = queries with { Repairs = RepairCheck.AfterOffset };
         return () => queries.ByTagAsync(tag, start);
     }
 

@@ -51,9 +51,10 @@ internal static class JournalTools
         return (file, !export.Problems.IsEmpty);
     }
 
-    public static async Task<JournalImport> ImportAsync(this PluginProcess process, List<ExportItem> file)
+    public static async Task<JournalImport> ImportAsync(
+        this PluginProcess process, List<ExportItem> file, ProjectionsOnImport choice = ProjectionsOnImport.Reject)
     {
-        var import = new JournalImport(process.Journal, process.Snapshots, () => file);
+        var import = new JournalImport(process.Journal, process.Snapshots, () => file) { Choice = choice };
         await import.RunAsync(default);
         return import;
     }

@@ -1,0 +1,30 @@
+using ActorQuorum.Commands;
+
+namespace ActorQuorum.StateMachine.Journal;
+
+/// <summary>
+/// The last step of an erasure for a repair. Instead of removing the ID's record, it keeps the ID blocked, so that its actor cannot recover
+/// empty before the import. It also records the <see cref="Repair"/> for queries.
+/// </summary>
+/// <param name="Id">The persistence ID, which must be marked as being erased.</param>
+/// <param name="Tags">See <see cref="Repair.Tags"/>.</param>
+internal sealed record AwaitRepairStep(KeyName Id, long Tags) : IJournalStep
+{
+    public const int Kind = 9;
+
+    public static AwaitRepairStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
+        new(reader.Name(request), reader.FixedNumber());
+
+    public void WriteTo(PackedWriter request) => request.Number(Kind).Bytes(Id.Span).FixedNumber(Tags);
+
+    public ChangeResult Apply(JournalChangeContext context)
+    {
+        if (!context.Owns(Id)) return ChangeResult.OtherCluster;
+        if (!context.ReadRecord(Id).IsErasing) return ChangeResult.Outdated;
+        var repairs = Repair.DecodeAll(context.Keys, (context.Find(context.Keys.Repairs)?.Value ?? default).Span);
+        repairs.Add(new(context.IssueOffset(), Slices.Of(Id), Tags));
+        context.Put(context.Keys.Repairs, Repair.EncodeAll(repairs));
+        context.Put(Id, IdRecord.AwaitingRepair);
+        return ChangeResult.Done;
+    }
+}

@@ -1,0 +1,172 @@
+using System.Data.Common;
+using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>
+/// The offsets of one worker in the read model's SQL database, where they commit together with the handler's writes, as in Akka
+/// Projection's JDBC module. That makes delivery exactly once.
+/// </summary>
+/// <remarks>
+/// The database is the authority. The worker copies its positions to its <see cref="WorkerOffsets"/> afterwards, because the journal's
+/// retention, erasures and <c>aq</c> cannot reach the database. So the copy is never ahead, unless the database was restored:
+/// <list type="number">
+/// <item>A new worker claims the copy, and then the rows.</item>
+/// <item>If the rows are behind the copy, it checks that the journal has dropped nothing after them, and otherwise fails.</item>
+/// <item>It sets the copy to the rows, and continues from them.</item>
+/// </list>
+/// An idle worker also compares its rows now and then, because it has no commit that would reveal a restore.
+/// </remarks>
+internal sealed class DatabaseOffsets : IWorkerOffsets
+{
+    public static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(5);
+
+    /// <summary>How far the copy may lag while the worker is busy. Copying each batch would add a replicated write to it.</summary>
+    private static readonly TimeSpan s_copyPeriod = TimeSpan.FromMilliseconds(100);
+
+    private readonly OffsetTable _table;
+    private readonly WorkerOffsets _copy;
+    private readonly long _owner;
+    private List<JournalPosition>? _copied;
+    private long _copiedAt;
+    private long _checkedAt = Scheduler.Time.GetTimestamp();
+
+    private DatabaseOffsets(OffsetTable table, WorkerOffsets copy, List<OffsetRow> rows)
+    {
+        _table = table;
+        _copy = copy;
+        _owner = rows[0].Owner;
+        Positions = rows.ConvertAll(row => row.Position);
+    }
+
+    public List<JournalPosition> Positions { get; private set; }
+
+    /// <summary>Claims the rows for the slices of <paramref name="copy"/>.</summary>
+    /// <param name="plan">The projection.</param>
+    /// <param name="offsetPrefix">The prefix of the copy's keys.</param>
+    /// <param name="copy">The offsets in the key-value store, which the worker has just claimed.</param>
+    /// <param name="isAccepted">Whether an operator has accepted the read model as it is, for all slices.</param>
+    /// <param name="stop">Cancels the claim.</param>
+    /// <exception cref="QuorumException">The read model cannot be brought up to date, so an operator must decide.</exception>
+    public static async Task<DatabaseOffsets> ClaimAsync(
+        ProjectionPlan plan, string offsetPrefix, WorkerOffsets copy, bool isAccepted, CancellationToken stop)
+    {
+        var table = new OffsetTable(plan);
+        var rows = await table.ReadAsync(stop).AnyContext();
+
+        // The read model may be empty, or it may have been written without the table so far.
+        if (rows.Count == 0 && copy.HasAnyProgress && !isAccepted)
+            throw new QuorumException(QuorumError.Refused, plan.Remedies.NoDatabaseOffset);
+        var slices = copy.Positions.Start.Slices;
+        var own = await ClaimRowsAsync(table, rows, slices, isAccepted ? copy.Positions : [JournalPosition.Start], stop).AnyContext();
+        var offsets = new DatabaseOffsets(table, copy, own);
+        var rewound = FindRewound(offsets.Positions, copy.Positions);
+        if (rewound.Count > 0)
+        {
+            if (!isAccepted && await HasDroppedAsync(plan, rewound, stop).AnyContext())
+                throw new QuorumException(QuorumError.Refused, plan.Remedies.DatabaseTooOld);
+            await new ReplayMark(plan.Store, offsetPrefix).RaiseAsync(copy.Positions, stop).AnyContext();
+        }
+
+        await offsets.CopyAsync(stop).AnyContext();
+        if (rewound.Count > 0 && !isAccepted) await RetainAgainAsync(plan, rewound, stop).AnyContext();
+        return offsets;
+    }
+
+    /// <summary>Sets one position for all slices, unless <paramref name="isStillOrdered"/> returns false.</summary>
+    /// <remarks>
+    /// The order is checked after the rows are read, so a replica that was paused cannot rewind the workers that have started since.
+    /// </remarks>
+    public static async Task ReplaceAsync(
+        ProjectionPlan plan, JournalPosition target, Func<Task<bool>> isStillOrdered, CancellationToken stop)
+    {
+        var table = new OffsetTable(plan);
+        var rows = await table.ReadAsync(stop).AnyContext();
+        if (await isStillOrdered().AnyContext()) await table.TryReplaceAsync(rows, [new(target, Owner: 0)], work: null, stop).AnyContext();
+    }
+
+    public async Task<bool> TryCommitAsync(
+        Func<StoreTransaction, DbTransaction?, Task<bool>> work, List<JournalPosition> positions, CancellationToken cancellationToken)
+    {
+        // Copy before the batch, so that a failure of the copy is never mistaken for a failure of a committed batch.
+        if (Scheduler.Time.GetElapsedTime(_copiedAt) >= s_copyPeriod) await CopyAsync(cancellationToken).AnyContext();
+        positions = positions.Merge();
+        var commit = _table.TryReplaceAsync(ToRows(Positions), ToRows(positions), sql => work(new(), sql), cancellationToken);
+        if (!await commit.AnyContext()) return false;
+        Positions = positions;
+        _checkedAt = Scheduler.Time.GetTimestamp();
+        return true;
+    }
+
+    public async Task OnIdleAsync(CancellationToken cancellationToken)
+    {
+        await CopyAsync(cancellationToken).AnyContext();
+        if (Scheduler.Time.GetElapsedTime(_checkedAt) < CheckPeriod / 2) return;
+        var owned = (await _table.ReadAsync(cancellationToken).AnyContext()).Where(row => row.Owner == _owner);
+        if (string.Join(' ', owned.Select(row => row.Position)) != string.Join(' ', Positions)) throw new WorkerReplacedException();
+        _checkedAt = Scheduler.Time.GetTimestamp();
+    }
+
+    /// <summary>
+    /// Splits the rows at the borders of the slices, and returns those inside with a new owner. <paramref name="initial"/> covers all
+    /// slices, and is used if there are no rows.
+    /// </summary>
+    private static async Task<List<OffsetRow>> ClaimRowsAsync(
+        OffsetTable table, List<OffsetRow> rows, SliceRange slices, List<JournalPosition> initial, CancellationToken stop)
+    {
+        var overlapping = rows.FindAll(row => row.Position.Slices.First <= slices.Last && row.Position.Slices.Last >= slices.First);
+        var positions = rows.Count == 0 ? initial : overlapping.ConvertAll(row => row.Position);
+        var owner = (long)(Scheduler.NewId() >> 1) | 1;
+        var own = positions.Restrict(slices.First, slices.Last).ConvertAll(position => new OffsetRow(position, owner));
+        var others = positions.Restrict(0, slices.First - 1).Concat(positions.Restrict(slices.Last + 1, SliceRange.Count));
+        await table.TryReplaceAsync(overlapping, [.. own, .. others.Select(next => new OffsetRow(next, Owner: 0))], work: null, stop)
+            .AnyContext();
+        return own;
+    }
+
+    /// <summary>Returns the lowest offset of the rows in each cluster for which they are behind the copy.</summary>
+    private static Dictionary<int, long> FindRewound(List<JournalPosition> rows, List<JournalPosition> copy) => (
+        from pair in rows.Pair(copy)
+        from cluster in copy.Clusters
+        where pair.Own.GetOffset(cluster) < pair.Other.GetOffset(cluster)
+        group pair.Own.GetOffset(cluster) by cluster).ToDictionary(offsets => offsets.Key, offsets => offsets.Min());
+
+    private static async Task<bool> HasDroppedAsync(ProjectionPlan plan, Dictionary<int, long> rewound, CancellationToken stop)
+    {
+        var clusters = await new ProjectionAdmin(plan.Journal).ReadAsync(plan.Name, stop).AnyContext();
+        return clusters.Index().Any(next => rewound.TryGetValue(next.Index, out var offset) && next.Item.Counters.DroppedTo > offset);
+    }
+
+    /// <summary>
+    /// Makes the clusters retain deleted events from the rewound offsets on, and records a gap if one was dropped since the first check.
+    /// </summary>
+    private static async Task RetainAgainAsync(ProjectionPlan plan, Dictionary<int, long> rewound, CancellationToken stop)
+    {
+        var parts = plan.Journal.Current!.Parts;
+        foreach (var (cluster, part) in parts.Index().Where(next => rewound.ContainsKey(next.Index)))
+        {
+            await ProjectionRegistration.ChangeAsync(part, plan.Name, Rewind, stop).AnyContext();
+
+            ProjectionRegistration Rewind(ProjectionRegistration stored)
+            {
+                var positions = stored.Slot.Positions.ConvertAll(next => next with { Offset = Math.Min(next.Offset, rewound[cluster]) });
+                return stored with { Slot = stored.Slot with { Positions = positions } };
+            }
+        }
+
+        if (await HasDroppedAsync(plan, rewound, stop).AnyContext())
+            await ProjectionRegistration.ChangeAsync(parts[0], plan.Name, stored => stored with { AcceptedLosses = -1 }, stop).AnyContext();
+    }
+
+    private List<OffsetRow> ToRows(List<JournalPosition> positions) => positions.ConvertAll(position => new OffsetRow(position, _owner));
+
+    private async Task CopyAsync(CancellationToken cancellationToken)
+    {
+        if (_copied == Positions) return;
+        await _copy.TryCommitAsync(new StoreTransaction(), Positions, cancellationToken).AnyContext();
+        _copied = Positions;
+        _copiedAt = Scheduler.Time.GetTimestamp();
+    }
+}

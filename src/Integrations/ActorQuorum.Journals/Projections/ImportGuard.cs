@@ -1,0 +1,80 @@
+using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>The events that an import adds to one persistence ID.</summary>
+/// <param name="HasTag">Whether any of them has a tag. Null stands for all events.</param>
+/// <param name="LacksDeletedEvents">Whether the ID's first events are missing, because its actor had deleted them.</param>
+/// <param name="Repaired">For a repair, its erasure. Otherwise null.</param>
+internal sealed record AddedEvents(Func<string?, bool> HasTag, bool LacksDeletedEvents = false, RepairErasure? Repaired = null);
+
+/// <summary>The cluster in which a persistence ID awaits its repair, and the revision at which its erasure ended.</summary>
+internal sealed record RepairErasure(JournalPart Part, long ErasedAt);
+
+/// <summary>
+/// Applies the operator's choice to a journal's projections before an import stores events. Imported events get new offsets, and nothing
+/// shows whether a read model already contains them, because a renamed persistence ID and a cloned one give the same file.
+/// </summary>
+/// <remarks>
+/// A repair needs no choice. A projection with a callback for erasures removes the ID's data at the notice, which precedes the imported
+/// events, and so it can receive them. The other projections stop.
+/// </remarks>
+/// <param name="router">The journal.</param>
+/// <param name="choice">What the operator has said.</param>
+/// <param name="remedy">The sentence that tells the operator how to choose.</param>
+internal sealed class ImportGuard(JournalRouter router, ProjectionsOnImport choice, string remedy)
+{
+    private readonly ProjectionAdmin _admin = new(router);
+
+    /// <summary>The projections that were stopped until an operator decides how to continue.</summary>
+    public List<string> Stopped { get; } = [];
+
+    /// <summary>The projections that are degraded, because they get persistence IDs without their first events.</summary>
+    public List<string> Incomplete { get; } = [];
+
+    /// <exception cref="QuorumException">The operator has to choose. No projection was changed.</exception>
+    public async Task ApplyAsync(IReadOnlyCollection<AddedEvents> added, CancellationToken cancellationToken)
+    {
+        List<string> undecided = [];
+        foreach (var name in await _admin.ListNamesAsync(cancellationToken).AnyContext())
+        {
+            var clusters = Array.FindAll(await _admin.ReadAsync(name, cancellationToken).AnyContext(), next => next.Slot.MaxKeptBytes > 0);
+            if (clusters.Length == 0) continue;
+            if (added.Any(events => events.LacksDeletedEvents && (events.Repaired is null || HasRemoved(clusters, events.Repaired))))
+                Incomplete.Add(name);
+            if (choice == ProjectionsOnImport.Deliver || !await HasReadAsync(clusters, cancellationToken).AnyContext()) continue;
+            var received = added.Where(events => events.HasTag(clusters[0].Slot.Tag)).ToList();
+            if (choice == ProjectionsOnImport.Reject && received.Exists(events => events.Repaired is null)) undecided.Add(name);
+            else if (received.Exists(events => choice == ProjectionsOnImport.Stop || !HasRemoved(clusters, events.Repaired!)))
+                Stopped.Add(name);
+        }
+
+        if (undecided.Count > 0)
+        {
+            throw new QuorumException(
+                QuorumError.Refused,
+                "nothing was stored, because these projections would count an event twice if their read models already contain it: "
+                + $"{string.Join(", ", undecided)}. {remedy}");
+        }
+
+        foreach (var name in Stopped) await _admin.StopForImportAsync(name, cancellationToken).AnyContext();
+        foreach (var name in Incomplete) await _admin.AddDefectAsync(name, Defects.LacksDeletedEvents, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Whether the projection has had its callback since before the erasure ended, and so removes the ID's data.</summary>
+    private static bool HasRemoved(ProjectionRegistration[] clusters, RepairErasure repaired) => clusters.Any(stored =>
+        stored.Part.Name == repaired.Part.Name && stored.HandlesErasuresSince != 0 && stored.HandlesErasuresSince < repaired.ErasedAt);
+
+    private async Task<bool> HasReadAsync(ProjectionRegistration[] clusters, CancellationToken cancellationToken)
+    {
+        foreach (var stored in clusters)
+        {
+            var progress = await ProjectionProgress.ReadAsync(router, stored, cancellationToken).AnyContext();
+            if (progress.Slot.Positions.Exists(slices => slices.Offset != 0)) return true;
+        }
+
+        return false;
+    }
+}

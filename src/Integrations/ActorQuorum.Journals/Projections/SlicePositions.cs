@@ -1,0 +1,68 @@
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>Operations on a list of positions for consecutive ranges of slices, which is how a projection stores its progress.</summary>
+internal static class SlicePositions
+{
+    extension(List<JournalPosition> positions)
+    {
+        public bool HasProgress => positions.Exists(position => position.Offsets.Any(offset => offset != 0));
+
+        /// <summary>Whether the positions cover each slice once.</summary>
+        public bool CoverAllSlices => positions.Select(position => position.Slices.First).Append(SliceRange.Count)
+            .SequenceEqual(positions.Select(position => position.Slices.Last + 1).Prepend(0));
+
+        public IEnumerable<int> Clusters => Enumerable.Range(0, positions.Max(position => position.Offsets.Length));
+
+        /// <summary>The latest position from which a query returns all unhandled events.</summary>
+        public JournalPosition Start => new(
+            new(positions[0].Slices.First, positions[^1].Slices.Last), positions.Min(position => position.PassedMoves),
+            [.. positions.Clusters.Select(cluster => positions.Min(position => position.GetOffset(cluster)))]);
+
+        /// <summary>Whether the position of the event's slice is at or after the event.</summary>
+        public bool HavePassed(FoundEvent found)
+        {
+            var position = positions is [var only] ? only : positions.At(SliceRange.GetSlice(found.PersistenceId));
+            return found.Offset <= position.GetOffset(found.Cluster);
+        }
+
+        public JournalPosition At(int slice) => positions.Find(position => position.Slices.Contains(slice))!;
+
+        /// <summary>Restricts the positions to the slices from <paramref name="first"/> to <paramref name="last"/>.</summary>
+        public List<JournalPosition> Restrict(int first, int last) =>
+        [
+            .. positions.Where(position => position.Slices.Last >= first && position.Slices.First <= last).Select(position =>
+                position with { Slices = new(Math.Max(first, position.Slices.First), Math.Min(last, position.Slices.Last)) }),
+        ];
+
+        /// <summary>Returns each range of slices that both lists have, with the position of each list.</summary>
+        public IEnumerable<(JournalPosition Own, JournalPosition Other)> Pair(List<JournalPosition> others) =>
+            from own in positions
+            from other in others.Restrict(own.Slices.First, own.Slices.Last)
+            select (own with { Slices = other.Slices }, other);
+
+        /// <summary>Joins adjacent positions that have the same offsets.</summary>
+        public List<JournalPosition> Merge()
+        {
+            List<JournalPosition> merged = [];
+            foreach (var next in positions)
+            {
+                if (merged is [.., var last] && positions.Clusters.All(cluster => last.GetOffset(cluster) == next.GetOffset(cluster)))
+                    merged[^1] = new(new(last.Slices.First, next.Slices.Last), Math.Min(last.PassedMoves, next.PassedMoves), last.Offsets);
+                else merged.Add(next);
+            }
+
+            return merged;
+        }
+    }
+
+    /// <summary>Returns the position with each offset raised to that of <paramref name="reached"/>.</summary>
+    public static JournalPosition RaiseTo(this JournalPosition position, JournalPosition reached) => position with
+    {
+        PassedMoves = Math.Max(position.PassedMoves, reached.PassedMoves),
+        Offsets =
+        [
+            .. Enumerable.Range(0, Math.Max(position.Offsets.Length, reached.Offsets.Length))
+                .Select(cluster => Math.Max(position.GetOffset(cluster), reached.GetOffset(cluster))),
+        ],
+    };
+}
