@@ -37,7 +37,7 @@ internal sealed record SeededRun(string Kind, string Name, string Property, stri
     private static readonly (string Kind, ulong Seed)[] s_pastFailures =
     [
         ("journal-export-consistency", 9000), ("journal-export-consistency", 9006), ("journal-export-consistency", 9019),
-        ("journal-write-interleavings", 9001),
+        ("journal-write-interleavings", 9001), ("journal-write-interleavings", 1090000),
         ("journal-lifecycle-model", 31006), ("journal-lifecycle-model", 31030), ("journal-lifecycle-model", 31051),
         ("clusters", 2256124), ("hosts", 6061), ("hosts", 2395366), ("storm", 2430682), ("cluster-lineage", 920146),
     ];

@@ -245,6 +245,14 @@ internal sealed class RecordMover(JournalRouter router)
         var (oldest, _) = await reader.RangeAsync(StoreReader.Request(part.Keys.Records(id, 0), 1), cancellationToken).AnyContext();
         var beganHere = Head.DecodeEarlier(idEntry) == 0;
 
+        // The ID wrote to this cluster and moved on before its record arrived here, so a delete may be recorded only in a still earlier
+        // cluster. Carry that delete along, because the copied record counts as complete.
+        if (record.Earlier is null && !beganHere)
+        {
+            var chain = await new ChainReader(router, IsForWrite).FindChainAsync(location, 1, record.Head, cancellationToken).AnyContext();
+            if (chain.UnmovedRecord is { } unmoved) record = record.Delete(unmoved.DeletedTo, unmoved.DeletedWriter, needsSnapshot: true);
+        }
+
         // If no event is left here, all are deleted. If the ID began here, the events before the first stored one are deleted. Otherwise
         // they may be in an earlier cluster, so nothing can be concluded.
         var deletedTo = oldest.Kvs is [var first]

@@ -129,6 +129,24 @@ public sealed class UnsettledMoveTests : ActorsFixture
         (await RecoverAsync()).ShouldBe([3]);
     }
 
+    [Theory]
+    [Trait("Kind", "gate")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_id_that_moves_again_before_its_record_has_arrived_can_delete_its_last_snapshot(bool hasDeleted)
+    {
+        var actor = await PersistAsync(1, 2);
+        await actor.SnapshotAsync(keptEvents: hasDeleted ? 0 : null);
+        await ContinueWithoutRecordAsync(actor, "b", relieves: "first", [1, 2, 3]);
+        Rig["b"].Level = FeatureLevel.IdRecords - 1;
+        await AddWithoutRecordsAsync("c", relieves: "b");
+        Rig["b"].Level = FeatureLevel.Current;
+
+        await new SnapshotDeleter(Connect().Snapshots, Id, actor: null).DeleteAsync(SnapshotCriteria.All, default);
+
+        (await RecoverAsync()).ShouldBe(hasDeleted ? [3] : [1, 2, 3]);
+    }
+
     [Fact]
     public async Task An_export_and_a_settled_record_show_what_a_cluster_without_records_has_lost()
     {
