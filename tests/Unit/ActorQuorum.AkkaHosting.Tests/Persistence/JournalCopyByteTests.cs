@@ -3,6 +3,8 @@ using ActorQuorum.Proofs.Loads;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Akka.Streams.Dsl;
 
 namespace ActorQuorum.AkkaHosting.Tests.Persistence;
 
@@ -36,8 +38,8 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
         await using var plugins = Start();
         await FillAsync(plugins, ids, shape, random);
 
-        await CopyAsync(new() { From = _old.Ids, To = s_quorum, PersistenceIds = ids });
-        await CopyAsync(new() { From = s_quorum, To = _new.Ids, PersistenceIds = ids });
+        await CopyAsync(new() { From = _old.Ids, To = s_quorum, PersistenceIds = ids, AcceptedLosses = JournalCopyLosses.DeletedEvents });
+        await CopyAsync(new() { From = s_quorum, To = _new.Ids, PersistenceIds = ids, AcceptedLosses = JournalCopyLosses.DeletedEvents });
 
         _new.ReadRows().ShouldBe(_old.ReadRows());
 
@@ -114,9 +116,8 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
         await plugins.WriteAsync("a", 1, new Note("plain"), new Dictionary<string, int[]> { ["x"] = [1], ["y"] = [2] });
         await plugins.WriteAsync("b", 1, new Hiding().With("secret"));
 
-        (await JournalCopy.RunAsync(plugins.System, new() { From = s_memory, To = s_quorum, PersistenceIds = ["a"] }))
-            .VerifiedEvents.ShouldBe(2);
-        var lossy = JournalCopy.RunAsync(plugins.System, new() { From = s_memory, To = s_quorum, PersistenceIds = ["b"] });
+        (await CopyAsync(plugins, s_memory, JournalCopyLosses.Tags)).VerifiedEvents.ShouldBe(2);
+        var lossy = CopyAsync(plugins, s_memory, JournalCopyLosses.Tags, id: "b");
         (await Should.ThrowAsync<InvalidDataException>(lossy)).Message.ShouldMatch("event 1 of 'b'.*Hiding.*Skip");
     }
 
@@ -129,16 +130,57 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
 
     [Fact]
     [Trait("Length", "medium")]
-    public async Task An_id_whose_deleted_events_no_snapshot_replaces_is_counted()
+    public async Task An_id_whose_deleted_events_no_snapshot_replaces_fails_the_copy_unless_that_is_accepted()
     {
         await using var plugins = Start();
         await plugins.WriteAsync("a", 1, "one", "two", "three");
         await plugins.DeleteAsync("a", 2);
-        (await JournalCopy.RunAsync(plugins.System, In)).IncompleteIds.ShouldBe(1);
+        (await Should.ThrowAsync<InvalidDataException>(JournalCopy.RunAsync(plugins.System, In))).Message.ShouldMatch("'a'.*DeletedEvents");
+        await Should.ThrowAsync<InvalidDataException>(CopyAsync(plugins, _old.Ids, JournalCopyLosses.Tags));
+        (await CopyAsync(plugins, _old.Ids, JournalCopyLosses.DeletedEvents)).IncompleteIds.ShouldBe(1);
 
         await plugins.SaveAsync("a", 2, "state");
 
         (await JournalCopy.RunAsync(plugins.System, In)).IncompleteIds.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_first_event_that_is_skipped_needs_no_further_consent()
+    {
+        await using var plugins = Start();
+        await plugins.WriteAsync("a", 1, "one", "two");
+        var options = new JournalCopyOptions { From = _old.Ids, To = s_quorum, PersistenceIds = [], Skip = [new("a", 1)] };
+
+        (await JournalCopy.RunAsync(plugins.System, options)).IncompleteIds.ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_source_that_reports_no_tags_fails_before_the_first_write_unless_that_is_accepted()
+    {
+        await using var plugins = Start();
+        var withoutTags = _old.Ids with { ReadJournal = null };
+        (await CopyAsync(plugins, withoutTags, JournalCopyLosses.None)).VerifiedEvents.ShouldBe(0);
+        await plugins.WriteAsync("a", 1, new Tagged("one", ["red"]));
+
+        (await Should.ThrowAsync<InvalidDataException>(CopyAsync(plugins, withoutTags, JournalCopyLosses.DeletedEvents)))
+            .Message.ShouldMatch("no tags.*JournalCopyLosses.Tags");
+
+        var counts = await CopyAsync(plugins, withoutTags, JournalCopyLosses.Tags);
+        (counts.CopiedEvents, counts.TaggedEvents).ShouldBe((1, 0));
+    }
+
+    [Fact]
+    public async Task An_unknown_read_journal_is_trusted_once_it_reports_a_tag()
+    {
+        await using var plugins = Start($"unknown.class = \"{typeof(UnknownReadJournal).AssemblyQualifiedName}\"");
+        var source = _old.Ids with { ReadJournal = "unknown" };
+        await plugins.WriteAsync("a", 1, "one");
+        (await Should.ThrowAsync<InvalidDataException>(CopyAsync(plugins, source, JournalCopyLosses.None)))
+            .Message.ShouldStartWith("unknown reports no tags");
+
+        await plugins.WriteAsync("a", 2, new Tagged("two", ["red"]));
+
+        (await CopyAsync(plugins, source, JournalCopyLosses.None)).TaggedEvents.ShouldBe(1);
     }
 
     [Fact]
@@ -201,6 +243,10 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
         Counted.Starts.ShouldBe(1);
     }
 
+    private static Task<JournalCopyProgress> CopyAsync(
+        PluginSystem plugins, PersistencePlugins from, JournalCopyLosses accepted, string id = "a") =>
+        JournalCopy.RunAsync(plugins.System, new() { From = from, To = s_quorum, PersistenceIds = [id], AcceptedLosses = accepted });
+
     private PluginSystem Start(string settings = "") =>
         new(shared.Store, settings: NoteSerializer.Settings + settings, more: _old.Config.WithFallback(_new.Config)) { Ids = _old.Ids };
 
@@ -224,6 +270,17 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
         var manifest = "case sequence_number % 3 when 0 then '' when 1 then 'note-v1' else 'Gone.Type, Gone, Version=1.0.0.0' end";
         _old.Run($"update journal set identifier = {serializer}, manifest = {manifest}, message = randomblob({shape.ValueBytes})");
         _old.Run($"update snapshot set serializer_id = {serializer}, manifest = {manifest}, snapshot = randomblob({3 * shape.ValueBytes})");
+    }
+
+    /// <summary>Forwards to the SQL source's read journal, under a type that the copy does not know.</summary>
+    internal sealed class UnknownReadJournal(ExtendedActorSystem system) : IReadJournalProvider, ICurrentEventsByPersistenceIdQuery
+    {
+        public IReadJournal GetReadJournal() => this;
+
+        public Source<EventEnvelope, Akka.NotUsed> CurrentEventsByPersistenceId(
+            string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+            system.ReadJournalFor<ICurrentEventsByPersistenceIdQuery>("akka.persistence.query.journal.old")
+                .CurrentEventsByPersistenceId(persistenceId, fromSequenceNr, toSequenceNr);
     }
 
     internal sealed class Cart(string owner) : List<int>

@@ -124,8 +124,12 @@ public sealed class JournalCopyObjectTests(SharedNode shared) : IDisposable
         await plugins.WriteAsync("a", 1, new Order("tea"));
         await plugins.SaveAsync("a", 1, "state");
         _old.Run("update snapshot set serializer_id = 90210, snapshot = x'c0ffee'");
+        var options = new JournalCopyOptions
+        {
+            From = plugins.Ids, To = _new.Ids, PersistenceIds = ["a"], AcceptedLosses = JournalCopyLosses.Tags,
+        };
 
-        (await CopyAsync(plugins, plugins.Ids, _new.Ids)).VerifiedEvents.ShouldBe(1);
+        (await JournalCopy.RunAsync(plugins.System, options)).VerifiedEvents.ShouldBe(1);
 
         _new.Run("select serializer_id, hex(snapshot) from snapshot").ShouldBe(["90210|C0FFEE"]);
     }

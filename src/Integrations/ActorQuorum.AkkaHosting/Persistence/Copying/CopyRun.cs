@@ -15,7 +15,7 @@ namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 /// </summary>
 /// <remarks>
 /// <list type="number">
-/// <item>List the persistence IDs.</item>
+/// <item>List the persistence IDs, and check that the source reports tags.</item>
 /// <item>For each ID, read the target's highest sequence number, and check that the event at that number matches the source.</item>
 /// <item>Copy the missing events in the source's global order.</item>
 /// <item>For each ID, copy the remaining events and the snapshots, repeat the source's deletions, and compare all events.</item>
@@ -43,6 +43,9 @@ internal sealed class CopyRun
     /// <summary>The highest sequence number of each persistence ID in the target, after which the copy continues.</summary>
     private readonly ConcurrentDictionary<string, long> _copied = new();
 
+    /// <summary>The persistence IDs whose deleted events no copied snapshot replaces, unless the user has skipped those events.</summary>
+    private readonly ConcurrentBag<string> _incomplete = [];
+
     public CopyRun(CopySystems systems, JournalCopyOptions options, CopyProgressTracker progress, CancellationToken stop)
     {
         _system = systems.Events;
@@ -60,11 +63,42 @@ internal sealed class CopyRun
         var ids = await ListIdsAsync().ConfigureAwait(false);
         var skipped = await _source.FindSkippedAsync().ConfigureAwait(false);
         _progress.Count(counts => counts with { PersistenceIds = ids.Count, Skipped = skipped.Count > 0 ? skipped : counts.Skipped });
+        if (!_options.AcceptedLosses.HasFlag(JournalCopyLosses.Tags)) await RequireTagsAsync(ids).ConfigureAwait(false);
         await Parallel.ForEachAsync(ids, _parallel, (id, _) => FindStartAsync(id)).ConfigureAwait(false);
         await CopyInOrderAsync().ConfigureAwait(false);
         await Parallel.ForEachAsync(_copied.Keys, _parallel, (id, _) => CompleteAsync(id)).ConfigureAwait(false);
         _progress.Count(counts => counts with { PersistenceIds = _copied.Count }, isLast: true);
-        return _progress.Counts;
+        if (_incomplete.IsEmpty || _options.AcceptedLosses.HasFlag(JournalCopyLosses.DeletedEvents)) return _progress.Counts;
+        throw new InvalidDataException(
+            $"No copied snapshot replaces the deleted events of {_incomplete.Count} of the persistence IDs, such as "
+            + $"'{_incomplete.Min(StringComparer.Ordinal)}', so their actors would recover only part of their state. "
+            + "Check From.SnapshotStore and Skip, and copy again. "
+            + "If the actors do not need these events, add JournalCopyLosses.DeletedEvents to AcceptedLosses.");
+    }
+
+    /// <summary>
+    /// Throws if the source has events, but may be hiding their tags. This runs before the first write, because a later run cannot add tags
+    /// to the target's events.
+    /// </summary>
+    private async Task RequireTagsAsync(HashSet<string> ids)
+    {
+        if (_from.IsKnownToReportTags) return;
+        var hasEvents = false;
+        foreach (var id in ids)
+        {
+            var highest = await _from.ReadHighestAsync(id).ConfigureAwait(false);
+            await foreach (var next in ReadAllAsync(id, 1, highest).ConfigureAwait(false))
+            {
+                if (next.Tags.Length > 0) return;
+                hasEvents = true;
+            }
+        }
+
+        if (!hasEvents) return;
+        throw new InvalidDataException(
+            $"{_options.From.ReadJournal ?? _from.Name} reports no tags, so the copy would lose any tags that the events have. "
+            + "Set From.ReadJournal to a read journal that reports them. "
+            + "If you use no tags or do not need them, add JournalCopyLosses.Tags to AcceptedLosses.");
     }
 
     private async Task<HashSet<string>> ListIdsAsync()
@@ -160,7 +194,7 @@ internal sealed class CopyRun
 
             throw new InvalidDataException(
                 $"{_options.From.ReadJournal} cannot list all events. If it fails at a skipped event, delete that event in the source, "
-                + $"or set From.ReadJournal to null, and lose the tags and the order between IDs. {e.Message}",
+                + $"or set From.ReadJournal to null, and accept the loss of the tags and of the order between IDs. {e.Message}",
                 e);
         }
     }
@@ -193,7 +227,12 @@ internal sealed class CopyRun
         if (deletedTo > 0) await _to.DeleteAsync(id, deletedTo).ConfigureAwait(false);
 
         // No snapshot covers all deleted events, so this actor can recover only part of its state.
-        if (deletedTo > Math.Max(0, newestSnapshot)) _progress.Count(counts => counts with { IncompleteIds = counts.IncompleteIds + 1 });
+        var firstUncovered = Math.Max(0, newestSnapshot) + 1;
+        if (firstUncovered <= deletedTo)
+        {
+            _progress.Count(counts => counts with { IncompleteIds = counts.IncompleteIds + 1 });
+            if (!_source.SkipsEvents(id, firstUncovered, deletedTo)) _incomplete.Add(id);
+        }
 
         // Verify all events, page by page. The first page has already been read.
         for (var from = 1L; from <= highest;)

@@ -86,6 +86,13 @@ internal sealed class CopySide
 
     public bool ReadsTags => Queries is ICurrentEventsByPersistenceIdQuery;
 
+    /// <summary>
+    /// Whether the read journal is known to report tags. Akka's API makes them optional, so with any other read journal, an event without
+    /// tags may have lost them.
+    /// </summary>
+    public bool IsKnownToReportTags =>
+        Queries is QuorumReadJournal || Queries?.GetType().FullName == "Akka.Persistence.Sql.Query.SqlReadJournal";
+
     /// <summary>Returns the highest sequence number, which a replay of the empty range from 1 to 0 reports.</summary>
     public async Task<long> ReadHighestAsync(string id) =>
         ((RecoverySuccess)(await ReplayWithDiagnosisAsync(id, 1, 0).ConfigureAwait(false))[^1]).HighestSequenceNr;

@@ -16,6 +16,10 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
 
     public bool SkipsEvent(string id, long sequenceNr) => _skipped[(id, false)].Contains(sequenceNr);
 
+    /// <summary>Whether all events between two inclusive sequence numbers are skipped.</summary>
+    public bool SkipsEvents(string id, long from, long to) =>
+        _skipped[(id, false)].Count(number => number >= from && number <= to) == to - from + 1;
+
     /// <summary>Returns the skipped items that exist in the source. An unreadable item counts as existing.</summary>
     public async Task<List<JournalItem>> FindSkippedAsync()
     {

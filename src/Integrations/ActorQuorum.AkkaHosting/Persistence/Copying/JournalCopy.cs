@@ -18,9 +18,12 @@ public sealed class JournalCopy
     /// <param name="system">An actor system with the configuration of both sets of plugins, but without event adapters.</param>
     /// <param name="options">The source and the target. Nothing else may use the target until the copy is complete.</param>
     /// <param name="cancellationToken">Stops the copy.</param>
-    /// <returns>The final counts. Check them before you switch the actors to the target.</returns>
+    /// <returns>The final counts.</returns>
     /// <exception cref="ArgumentException">An option or a plugin's setting is wrong. Nothing was copied.</exception>
-    /// <exception cref="InvalidDataException">The two sides differ, or an event or a snapshot cannot be copied unchanged.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The two sides differ, an event or a snapshot cannot be copied unchanged, or the target would lack tags or events and
+    /// <see cref="JournalCopyOptions.AcceptedLosses"/> does not allow that.
+    /// </exception>
     public static async Task<JournalCopyProgress> RunAsync(
         ActorSystem system, JournalCopyOptions options, CancellationToken cancellationToken = default)
     {

@@ -26,6 +26,20 @@ public sealed record JournalItem(string PersistenceId, long SequenceNr, bool IsS
     public override string ToString() => $"{(IsSnapshot ? "snapshot" : "event")} {SequenceNr} of '{PersistenceId}'";
 }
 
+/// <summary>The data that a <see cref="JournalCopy"/> may leave behind without failing.</summary>
+[Flags]
+public enum JournalCopyLosses
+{
+    /// <summary>The copy fails instead of losing anything.</summary>
+    None = 0,
+
+    /// <summary>The tags of a source whose read journal is missing or does not report them. Also set this if you use no tags.</summary>
+    Tags = 1,
+
+    /// <summary>Deleted events that no copied snapshot replaces. See <see cref="JournalCopyProgress.IncompleteIds"/>.</summary>
+    DeletedEvents = 2,
+}
+
 /// <summary>The settings of a <see cref="JournalCopy"/>.</summary>
 public sealed class JournalCopyOptions
 {
@@ -43,6 +57,9 @@ public sealed class JournalCopyOptions
 
     /// <summary>The events and snapshots to skip, for example because they are corrupt or too large.</summary>
     public IEnumerable<JournalItem>? Skip { get; init; }
+
+    /// <summary>The losses that do not fail the copy. By default, there are none.</summary>
+    public JournalCopyLosses AcceptedLosses { get; init; }
 
     /// <summary>
     /// Whether to deserialize each payload and serialize it again, for a target that cannot store raw bytes. The objects on both sides must
@@ -72,7 +89,7 @@ public sealed record JournalCopyProgress
     /// <summary>The number of events that are equal on both sides.</summary>
     public long VerifiedEvents { get; init; }
 
-    /// <summary>The number of verified events that have tags. It stays zero if the source's read journal does not report tags.</summary>
+    /// <summary>The number of verified events that have tags.</summary>
     public long TaggedEvents { get; init; }
 
     /// <summary>The number of events and snapshots whose timestamps the target replaced or rounded. ActorQuorum never does.</summary>
@@ -87,7 +104,7 @@ public sealed record JournalCopyProgress
 
     /// <summary>
     /// The number of persistence IDs with deleted events that no copied snapshot replaces, whose actors recover only part of their state.
-    /// If they recover fully from the source, check <see cref="PersistencePlugins.SnapshotStore"/> and <see cref="Skipped"/>.
+    /// They fail the copy, unless <see cref="JournalCopyOptions.AcceptedLosses"/> or <see cref="JournalCopyOptions.Skip"/> allows them.
     /// </summary>
     public long IncompleteIds { get; init; }
 
