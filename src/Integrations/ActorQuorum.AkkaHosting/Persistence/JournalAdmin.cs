@@ -125,9 +125,10 @@ public sealed class JournalAdmin
     }
 
     /// <summary>
-    /// Permanently removes a persistence ID with its events, snapshots and index entries. Stop the actor first: an actor that is still
-    /// running keeps its state in memory, but can no longer persist. If another plugin is the default snapshot store, the ID's snapshots
-    /// are also deleted there.
+    /// Permanently removes a persistence ID with its events, snapshots and index entries. It stops the ID's actor if that runs in this
+    /// actor system, so an actor cannot await its own erasure. Stop an actor in another process first, because it responds from its memory
+    /// until its next write, snapshot or delete. If another plugin is the default snapshot store, the ID's snapshots are also deleted
+    /// there.
     /// </summary>
     /// <remarks>
     /// The call first waits up to 15 seconds until the running projections have handled the ID's events. It then erases the ID in any
@@ -162,11 +163,24 @@ public sealed class JournalAdmin
             var eraser = new IdEraser(_routers[0], persistenceId)
             {
                 Snapshots = _routers.ElementAtOrDefault(1),
-                EraseExternalSnapshotsAsync = hasForeign
-                    ? () => DeleteAsync(persistenceId, "The ID cannot recover until it is erased")
-                    : null,
+                EraseExternalSnapshotsAsync = RemoveOtherCopiesAsync,
             };
-            return await eraser.EraseAsync(waitForFiles, cancellationToken).ConfigureAwait(false);
+            try
+            {
+                return await eraser.EraseAsync(waitForFiles, cancellationToken).ConfigureAwait(false);
+            }
+            finally
+            {
+                // The erasure may have failed just after it blocked the ID, or an actor's recovery may have overlapped with its start.
+                await _connections.LostState.CheckAsync(_routers[0], persistenceId).ConfigureAwait(false);
+            }
+        }
+
+        // This runs while the ID cannot recover, so an actor that is started again does not get the old state back.
+        Task RemoveOtherCopiesAsync()
+        {
+            _connections.LostState.StopErased(_routers[0], persistenceId);
+            return hasForeign ? DeleteAsync(persistenceId, "The ID cannot recover until it is erased") : Task.CompletedTask;
         }
 
         async Task DeleteAsync(string id, string consequence)

@@ -121,11 +121,35 @@ internal sealed class Incarnation(string persistenceId)
     public Task<(IdLocation Place, long Limit)> RequireForDeleteAsync(JournalView? view, CancellationToken cancellationToken) =>
         RequireAsync(view, mayBeContinued: true, cancellationToken);
 
+    /// <summary>
+    /// Whether an erasure or a restore has removed the data that this actor's state is built from. That is its last event, or its snapshot
+    /// if it has no events. Events that another writer has appended do not count as a loss.
+    /// </summary>
+    public async Task<bool> HasLostStateAsync(CancellationToken cancellationToken)
+    {
+        var known = _lastEvent;
+        if (known.Head > 0) return (await CompareAsync(known, view: null, mayBeContinued: true, cancellationToken).AnyContext()).Limit < 0;
+
+        // The actor can replace or delete its snapshot during the read.
+        return Snapshot is { } snapshot && !await snapshot.ExistsAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext()
+            && Snapshot == snapshot;
+    }
+
     private async Task<(IdLocation Place, long Limit)> RequireAsync(
         JournalView? view, bool mayBeContinued, CancellationToken cancellationToken)
     {
-        // Capture the last known event first, because one of the actor's writes can complete during the read.
         var known = _lastEvent;
+        var (location, limit) = await CompareAsync(known, view, mayBeContinued, cancellationToken).AnyContext();
+        return limit < 0 ? throw RecordErrors.Unexpected(location.Record, known.Head) : (location, limit);
+    }
+
+    /// <summary>
+    /// Reads the ID's record, and returns it with the limit of <see cref="RequireForDeleteAsync"/>, or with -1 if it describes another
+    /// history. The caller captures <paramref name="known"/> first, because one of the actor's writes can complete during the read.
+    /// </summary>
+    private async Task<(IdLocation Place, long Limit)> CompareAsync(
+        LastEvent known, JournalView? view, bool mayBeContinued, CancellationToken cancellationToken)
+    {
         var id = KeyName.Of(persistenceId);
         var location = await (view is null
             ? IdLocation.FindAsync(Journal!, id, isUrgent: false, cancellationToken)
@@ -141,7 +165,7 @@ internal sealed class Incarnation(string persistenceId)
         var last = FindBasis(known.Head);
         var isContinued = mayBeContinued && stored.Head > known.Head && last.Writer != 0
             && await new ChainReader(Journal!, isUrgent: false).ConfirmsAsync(location, last, cancellationToken).AnyContext();
-        return isContinued ? (location, known.Head) : throw RecordErrors.Unexpected(stored, known.Head);
+        return (location, isContinued ? known.Head : -1);
     }
 
     private sealed record LastEvent(long Head, int Writer);

@@ -35,6 +35,11 @@ internal sealed record KnownSnapshot(
     /// <summary>Throws if the snapshot's key was deleted or created again.</summary>
     public async Task RequireAsync(KeyName id, CancellationToken cancellationToken)
     {
+        if (!await ExistsAsync(id, cancellationToken).AnyContext()) throw RecordErrors.LostSnapshot(SequenceNr);
+    }
+
+    public async Task<bool> ExistsAsync(KeyName id, CancellationToken cancellationToken)
+    {
         var request = new RangeRequest { Key = Router.Keys.Snapshot(id, SequenceNr), KeysOnly = true };
         var found = await Router.RunAsync(
             async view =>
@@ -43,6 +48,6 @@ internal sealed record KnownSnapshot(
                 return (await reads.Reader.RangeAsync(request, cancellationToken).AnyContext()).Response;
             },
             cancellationToken).AnyContext();
-        if (found.Kvs.FirstOrDefault()?.CreateRevision != CreatedAt) throw RecordErrors.LostSnapshot(SequenceNr);
+        return found.Kvs.FirstOrDefault()?.CreateRevision == CreatedAt;
     }
 }

@@ -29,6 +29,12 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     private readonly JournalRouter _router = snapshots.Router;
     private readonly KeyName _id = KeyName.Of(persistenceId);
 
+    /// <summary>
+    /// Whether the actor's latest save has failed. Deleting the last snapshot is then a mistake and is rejected, unless the
+    /// journal has all of the ID's events.
+    /// </summary>
+    public bool FollowsFailedSave { get; init; }
+
     public Task DeleteAsync(SnapshotCriteria criteria, CancellationToken cancellationToken) => _router.RunAsync(
         async view =>
         {
@@ -47,9 +53,9 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
                 toDelete.RemoveAll(listed => listed.SequenceNr > limit);
             }
 
-            if (surviving is null) actor?.Snapshot = null;
             if (actor is null) toDelete.ForEach(listed => snapshots.Deleted.Add(persistenceId, listed.SequenceNr, listed.CreatedAt));
             if (deletesNewest) await ClearSnapshotRequirementAsync(view, toDelete, criteria, cancellationToken).AnyContext();
+            if (surviving is null) actor?.Snapshot = null;
 
             // Delete in the oldest cluster first, so that an interruption does not make an older snapshot the latest.
             foreach (var cluster in toDelete.GroupBy(listed => listed.Part).Reverse())
@@ -139,10 +145,20 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var unmoved = await FindUnmovedAsync(journal, location, cancellationToken).AnyContext();
         var record = unmoved ?? location.Record;
         var deletedTo = record.DeletedTo;
-        if (!record.NeedsSnapshot || newest.SequenceNr < deletedTo) return;
+
+        // The record requires no snapshot if a tool has deleted the events, or if there never were any, but the state still depends on one.
+        var isNeeded = record.NeedsSnapshot || (FollowsFailedSave && (deletedTo > 0 || record.Head == 0));
+        if (!isNeeded || newest.SequenceNr < deletedTo) return;
         var replacing = SnapshotCriteria.All with { MinSequenceNr = deletedTo };
         var replacements = await snapshots.ListMetadataAsync(view, _id, replacing, cancellationToken).AnyContext();
         if (replacements.Exists(listed => !criteria.Matches(listed.SequenceNr, listed.Manifest.Timestamp))) return;
+        if (FollowsFailedSave)
+        {
+            throw new QuorumException(
+                QuorumError.Refused,
+                "the actor's latest snapshot was not saved, and the actor could not recover without the snapshots that it deletes. "
+                + "Delete snapshots only after SaveSnapshotSuccess. To discard the actor's state, erase the persistence ID");
+        }
 
         // Only the owner's record can be changed, so finish copying the records there. Repeat that once per owner, because the ID can move
         // again meanwhile.

@@ -92,6 +92,7 @@ internal sealed class StaleActorProperties(Random random, FakeJournal site, Plug
     {
         var description = $"the actor is at {_known}, {_id.Read(Cluster)}";
         var before = site.Revisions;
+        (await actor.HasLostStateAsync(default)).ShouldBe(_known > 0 && !isOwn && !isContinued, description);
         var saving = new SnapshotSaver(process.Snapshots).SaveAsync(_id.Text, _known, ListActor.ToSnapshot([]), actor, default);
         await saving.ShouldSucceedIfAsync(isOwn, description);
         (site.Revisions > before).ShouldBe(isOwn);

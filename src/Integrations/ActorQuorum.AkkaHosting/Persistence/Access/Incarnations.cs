@@ -58,5 +58,17 @@ internal static class Incarnations
     public static Incarnation? Find(IActorRef? actor, string persistenceId) =>
         actor is not null && s_current.TryGetValue(actor, out var found) && found.PersistenceId == persistenceId ? found : null;
 
+    /// <summary>Lists the actors of an actor system that have recovered from an ActorQuorum journal, and have not stopped.</summary>
+    public static IEnumerable<RunningActor> ListRunning(ActorSystem system) => s_current
+        .Select(pair => new RunningActor((ActorRefWithCell)pair.Key, pair.Value))
+        .Where(running => running.Actor.Underlying.System == system && running.Incarnation.Journal is not null && running.IsCurrent);
+
     private static bool IsLocalAndPersistent(IActorRef actor) => actor is ActorRefWithCell && MayBePersistent(actor);
+}
+
+/// <summary>A local persistent actor with the incarnation that it had when it was found.</summary>
+internal readonly record struct RunningActor(ActorRefWithCell Actor, Incarnation Incarnation)
+{
+    /// <summary>Whether the actor has neither stopped nor begun another recovery since.</summary>
+    public bool IsCurrent => !Actor.Underlying.IsTerminated && Incarnations.Find(Actor, Incarnation.PersistenceId) == Incarnation;
 }

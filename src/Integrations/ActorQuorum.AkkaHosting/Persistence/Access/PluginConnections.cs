@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Client;
 using ActorQuorum.Journals.ScaleOut;
@@ -20,6 +21,7 @@ internal sealed class PluginConnections
     private readonly ActorSystem _system;
     private readonly JournalClusters _setup;
     private readonly Dictionary<string, JournalRouter> _routers = [];
+    private readonly ConcurrentDictionary<string, bool> _connectedNames = [];
 
     private PluginConnections(ActorSystem system)
     {
@@ -28,7 +30,11 @@ internal sealed class PluginConnections
         var named = _setup.CopyStores();
         if (!named.ContainsKey(JournalMap.FirstClusterName)) named[JournalMap.FirstClusterName] = QuorumSetup.GetStore(system);
         Clusters = new(named, Connect);
+        LostState = new(system);
+        foreach (var store in named.Values) LostState.Follow(store);
     }
+
+    public LostStateMonitor LostState { get; }
 
     public ClusterConnections Clusters { get; }
 
@@ -70,6 +76,7 @@ internal sealed class PluginConnections
         {
             var client = new QuorumClient(RecordedEndpoints.Configure(cluster, _setup.ConfigureClient));
             _ = _system.WhenTerminated.ContinueWith(_ => client.Dispose(), TaskScheduler.Default);
+            LostState.Follow(client.Store, mayBeRestored: !_connectedNames.TryAdd(cluster.Name, true));
             return client.Store;
         }
         catch (Exception e) when (e is not QuorumException)

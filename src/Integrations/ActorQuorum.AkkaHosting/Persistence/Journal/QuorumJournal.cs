@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.AkkaHosting.Persistence.Snapshots;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
@@ -34,6 +35,12 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     private readonly PluginSettings _settings;
     private readonly RetentionMonitor _retention = new(Context.GetLogger());
+
+    /// <summary>
+    /// Holds each delete while it waits for its actor's saves. It cannot wait in <see cref="PluginConnections.Deletes"/>, because a save
+    /// can be queued behind a delete of snapshots that needs that queue.
+    /// </summary>
+    private readonly PersistenceIdQueue _deletes = new();
 
     /// <summary>Whether the current message comes from code that writes without a persistent actor, such as a migration.</summary>
     private bool _isImport;
@@ -135,25 +142,45 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         // A delete normally must not go beyond the last stored event (the head). That is allowed only for an import, for "delete all"
         // (long.MaxValue), or up to a number that the actor has legitimately skipped (see SequenceGaps).
         var mayBeAhead = _isImport || toSequenceNr == long.MaxValue;
-        var actor = Incarnations.Find(_requester, persistenceId);
+        var requester = _requester;
+        var (router, writer) = _parts.Value;
+        var actor = Incarnations.Find(requester, persistenceId) is { } known && known.Journal == router ? known : null;
+        var connections = PluginConnections.Of(_system);
+        var written = writer.WaitAsync(persistenceId);
+        var saves = SnapshotSaves.Find(requester)?.AskHasLatestFailedAsync(cancellationToken);
         try
         {
-            var (router, writer) = _parts.Value;
-            var written = writer.WaitAsync(persistenceId);
-            await PluginConnections.Of(_system).Deletes.RunAsync(persistenceId, async () =>
+            await _deletes.RunAsync(persistenceId, async () =>
             {
-                await written.ConfigureAwait(false);
-                await new IdDeleter(router, persistenceId, actor?.Journal == router ? actor : null).DeleteAsync(
-                    toSequenceNr, head => mayBeAhead || writer.Gaps.Contains(persistenceId, head, toSequenceNr), cancellationToken)
-                    .ConfigureAwait(false);
-                return true;
+                var followsFailedSave = saves is not null && await saves.ConfigureAwait(false);
+                return await connections.Deletes.RunAsync(persistenceId, () => DeleteAsync(followsFailedSave)).ConfigureAwait(false);
             }).ConfigureAwait(false);
             _retention.OnDeleted(router, persistenceId);
         }
         catch (QuorumException e)
         {
+            await connections.LostState.OnFailedAsync(requester, actor, e, cancellationToken).ConfigureAwait(false);
             throw StoreFailure.Explain(e, "delete the events", persistenceId);
         }
+
+        async Task<bool> DeleteAsync(bool followsFailedSave)
+        {
+            await written.ConfigureAwait(false);
+            if (followsFailedSave && actor is not null) RequireSnapshot(actor, Math.Min(toSequenceNr, actor.Head));
+            await new IdDeleter(router, persistenceId, actor).DeleteAsync(
+                toSequenceNr, head => mayBeAhead || writer.Gaps.Contains(persistenceId, head, toSequenceNr), cancellationToken)
+                .ConfigureAwait(false);
+            return true;
+        }
+    }
+
+    private static void RequireSnapshot(Incarnation actor, long deleteTo)
+    {
+        if (deleteTo <= (actor.Snapshot?.SequenceNr ?? 0)) return;
+        throw new QuorumException(
+            QuorumError.Refused,
+            $"the actor's latest snapshot was not saved, and no other snapshot replaces the events up to {deleteTo}. "
+            + "Delete events only after SaveSnapshotSuccess. To discard the actor's state, erase the persistence ID");
     }
 
     private bool BeginReplay(Receive receive, ReplayMessages message)
@@ -175,7 +202,12 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
         // An actor without a snapshot rebuilds its state from whichever events remain, so first wait for any deletes that it requested
         // before it restarted.
-        if (replay.Actor.Snapshot is null) await PluginConnections.Of(_system).Deletes.WaitAsync(persistenceId).ConfigureAwait(false);
+        if (replay.Actor.Snapshot is null)
+        {
+            await _deletes.WaitAsync(persistenceId).ConfigureAwait(false);
+            await PluginConnections.Of(_system).Deletes.WaitAsync(persistenceId).ConfigureAwait(false);
+        }
+
         return replay.Recovery = await IdRecovery.BeginAsync(_parts.Value.Router, replay.Actor, cancellationToken).ConfigureAwait(false);
     }
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Scheduling;
 using Akka.Actor;
@@ -59,12 +60,13 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
             var state = payload.Deserialize(_system, "snapshot", persistenceId, found.SequenceNr);
             actor.Snapshot = found;
             return new SelectedSnapshot(new(persistenceId, found.SequenceNr, found.Timestamp), state);
-        });
+        }, actor: null, cancellationToken);
     }
 
     protected override bool AroundReceive(Receive receive, object message)
     {
         _requester = Sender;
+        if (message is LoadSnapshot && Incarnations.MayBePersistent(Sender)) SnapshotSaves.Register(Sender, Self);
         try
         {
             return base.AroundReceive(receive, message);
@@ -75,23 +77,20 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
         }
     }
 
-    protected override async Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
+    protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
-        ArgumentOutOfRangeException.ThrowIfNegative(metadata.SequenceNr);
-        var actor = Incarnations.Find(_requester, metadata.PersistenceId);
-        var whole = new SnapshotManifest(metadata.Timestamp, Payloads.Serialize(_system, snapshot));
-        await RunAsync(metadata.PersistenceId, "save a snapshot", async snapshots =>
-        {
-            var saver = new SnapshotSaver(snapshots);
-            await saver.SaveAsync(metadata.PersistenceId, metadata.SequenceNr, whole, actor, cancellationToken).ConfigureAwait(false);
-            return true;
-        }).ConfigureAwait(false);
+        // Akka cancels the token when the save times out, and reports a failure even if the save is still running.
+        var saving = SerializeAndSaveAsync(metadata, snapshot, cancellationToken);
+        SnapshotSaves.Find(_requester)?.Add(saving.WaitAsync(cancellationToken));
+        return saving;
     }
 
     protected override bool ReceivePluginInternal(object message)
     {
         if (message is SaveSnapshotFailure failure) _failedSaves.AddOrUpdate(failure.Metadata, failure);
-        return false;
+        if (message is not SnapshotSaves.MailboxBarrier barrier) return false;
+        barrier.Complete();
+        return true;
     }
 
     /// <summary>Deletes one snapshot. If the metadata has a timestamp, the snapshot's timestamp must match it.</summary>
@@ -109,34 +108,58 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
         var actor = Incarnations.Find(_requester, persistenceId);
-        return RunAsync(persistenceId, "delete snapshots", snapshots =>
+        var saves = SnapshotSaves.Find(_requester)?.HasLatestFailed;
+        return RunAsync(persistenceId, "delete snapshots", async snapshots =>
         {
-            var deleter = new SnapshotDeleter(snapshots, persistenceId, actor);
+            var followsFailedSave = saves is not null && await saves.ConfigureAwait(false);
+            var deleter = new SnapshotDeleter(snapshots, persistenceId, actor) { FollowsFailedSave = followsFailedSave };
 
             // If no snapshot is known to survive this delete, queue it with the journal's deletes of events, because such a delete may be
             // relying on one of these snapshots.
             var keepsOne = deleter.FindSurvivingSnapshot(Convert(criteria)) is not null;
-            return keepsOne ? DeleteAsync() : PluginConnections.Of(_system).Deletes.RunAsync(persistenceId, DeleteAsync);
+            var deleting = keepsOne ? DeleteAsync() : PluginConnections.Of(_system).Deletes.RunAsync(persistenceId, DeleteAsync);
+            return await deleting.ConfigureAwait(false);
 
             async Task<bool> DeleteAsync()
             {
                 await deleter.DeleteAsync(Convert(criteria), cancellationToken).ConfigureAwait(false);
                 return true;
             }
-        });
+        }, actor, cancellationToken);
     }
 
     private static SnapshotCriteria Convert(SnapshotSelectionCriteria criteria) => new(
         Math.Max(0, criteria.MinSequenceNr), criteria.MaxSequenceNr, criteria.MinTimestamp ?? DateTime.MinValue, criteria.MaxTimeStamp);
 
-    private async Task<T> RunAsync<T>(string persistenceId, string action, Func<SlicedSnapshots, Task<T>> operation)
+    private async Task SerializeAndSaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
+        ArgumentOutOfRangeException.ThrowIfNegative(metadata.SequenceNr);
+        var actor = Incarnations.Find(_requester, metadata.PersistenceId);
+        var whole = new SnapshotManifest(metadata.Timestamp, Payloads.Serialize(_system, snapshot));
+        await RunAsync(metadata.PersistenceId, "save a snapshot", async snapshots =>
+        {
+            var saver = new SnapshotSaver(snapshots);
+            await saver.SaveAsync(metadata.PersistenceId, metadata.SequenceNr, whole, actor, cancellationToken).ConfigureAwait(false);
+            return true;
+        }, actor, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Runs an operation after the persistence ID's earlier ones. If it fails because <paramref name="actor"/> has lost its state, that
+    /// actor is stopped.
+    /// </summary>
+    private async Task<T> RunAsync<T>(
+        string persistenceId, string action, Func<SlicedSnapshots, Task<T>> operation, Incarnation? actor,
+        CancellationToken cancellationToken)
+    {
+        var requester = _requester;
         try
         {
             return await _queue.RunAsync(persistenceId, () => operation(_snapshots.Value)).ConfigureAwait(false);
         }
         catch (QuorumException e)
         {
+            await PluginConnections.Of(_system).LostState.OnFailedAsync(requester, actor, e, cancellationToken).ConfigureAwait(false);
             throw StoreFailure.Explain(e, action, persistenceId);
         }
     }
