@@ -6,6 +6,7 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Journals.PersistenceIds;
 
@@ -129,14 +130,25 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         long? exportedAt = RequireExportedAsync is { } compare ? await CompareAsync(chain, compare, cancellationToken).AnyContext() : null;
         foreach (var part in chain)
         {
-            IJournalStep step = part == chain[0]
-                ? new AnnounceErasureStep(persistenceId, _id, exportedAt)
-                : new BeginErasureStep(_id, RequiresOwnership: false);
-            if (await part.ChangeAsync(step, cancellationToken).AnyContext() == ChangeResult.Outdated)
-                throw CreateConcurrentChangeError("stored more events");
+            if (part == chain[0]) await AnnounceAsync(part, exportedAt, cancellationToken).AnyContext();
+            else await part.ChangeAsync(new BeginErasureStep(_id, RequiresOwnership: false), cancellationToken).AnyContext();
         }
 
         foreach (var part in chain) await _projections.RecordOvertakenAsync(part, cancellationToken).AnyContext();
+    }
+
+    private async Task AnnounceAsync(JournalPart owner, long? exportedAt, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var result = await owner.ChangeAsync(new AnnounceErasureStep(persistenceId, _id, exportedAt), cancellationToken).AnyContext();
+            if (result == ChangeResult.Outdated) throw CreateConcurrentChangeError("stored more events");
+        }
+        catch (QuorumException e) when (e.Message.Contains(Rejection.MalformedMessage.Error, StringComparison.Ordinal))
+        {
+            throw new QuorumException(
+                QuorumError.UpgradeNeeded, $"cluster '{owner.Name}' cannot leave erasure notices. Upgrade all its members to 0.14", e);
+        }
     }
 
     /// <summary>

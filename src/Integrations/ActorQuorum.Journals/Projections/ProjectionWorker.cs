@@ -141,7 +141,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         var queries = new SlicedQueries(plan.Journal, IsLive: true)
         {
             Slices = slices, ReportsCatchingUp = true, PageEvents = plan.BatchSize, ReadRetainedEvents = ReadRetainedAsync,
-            ChangeSeen = StartLag, Wake = plan.Wake,
+            ChangeSeen = StartLag, Wake = plan.Wake, ReadsAhead = true,
         };
         HashSet<(int Cluster, int Era)> checkedEras = [];
         try

@@ -20,6 +20,9 @@ internal sealed class AsyncPageMerger<T>(CancellationToken caller, CancellationT
     /// <summary>The key of the sequence that produced the last page or exception.</summary>
     public int Key { get; private set; }
 
+    /// <summary>Whether to start reading a sequence's next page as soon as the given page is returned.</summary>
+    public Func<T, bool>? ReadsAheadOf { get; init; }
+
     public void Add(int key, Func<CancellationToken, IAsyncEnumerable<T>> open) =>
         _feeds.Add(new(key, open(_ended.Token).GetAsyncEnumerator(_ended.Token)));
 
@@ -42,7 +45,9 @@ internal sealed class AsyncPageMerger<T>(CancellationToken caller, CancellationT
             if (hasPage)
             {
                 _feeds.Add(feed);
-                return feed.Pages.Current;
+                var page = feed.Pages.Current;
+                if (ReadsAheadOf?.Invoke(page) == true) feed.PendingMoveNext = feed.Pages.MoveNextAsync().AsTask();
+                return page;
             }
 
             await feed.Pages.DisposeAsync().AnyContext();

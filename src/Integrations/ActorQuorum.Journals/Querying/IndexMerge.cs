@@ -20,13 +20,18 @@ namespace ActorQuorum.Journals.Querying;
 /// <param name="start">The position to resume from.</param>
 /// <param name="open">Queries a cluster from an offset. An empty page means that the query has caught up.</param>
 /// <param name="cancellationToken">Cancels the query.</param>
+/// <param name="readAheadEvents">After a page of at least this many events, the next is read while the caller works.</param>
 internal sealed class IndexMerge(
     JournalView view, JournalPosition start, Func<JournalPart, long, CancellationToken, IAsyncEnumerable<IEnumerable<FoundEvent>>> open,
-    CancellationToken cancellationToken) : IAsyncDisposable
+    CancellationToken cancellationToken, int? readAheadEvents = null) : IAsyncDisposable
 {
     private static readonly TimeSpan s_validationTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly AsyncPageMerger<IEnumerable<FoundEvent>> _merger = new(cancellationToken, view.Outdated);
+    private readonly AsyncPageMerger<IEnumerable<FoundEvent>> _merger = new(cancellationToken, view.Outdated)
+    {
+        ReadsAheadOf = page => readAheadEvents is { } count && page.Count() >= count,
+    };
+
     private readonly List<int> _unopenedClusters = view.FindClusters(start.Slices);
     private readonly int _clusterCount = view.FindClusters(start.Slices).Count;
     private readonly HashSet<int> _caughtUp = [];

@@ -39,6 +39,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// <inheritdoc cref="JournalQueries.ReadRetainedEvents"/>
     public Func<JournalPart, long, long, CancellationToken, Task<List<FoundEvent>>>? ReadRetainedEvents { get; init; }
 
+    /// <summary>Whether an index query that is behind reads its next page while the caller handles a full one.</summary>
+    public bool ReadsAhead { get; init; }
+
     /// <inheritdoc cref="JournalQueries.Wake"/>
     public WakeSignal? Wake { get; init; }
 
@@ -81,7 +84,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
             var view = Router.Current!;
             var queries = hasReturned && Repairs != RepairCheck.None ? this with { Repairs = RepairCheck.AfterOffset } : this;
             await using var merge = new IndexMerge(
-                view, position, (part, offset, token) => queries.Open(view, part).ByTagAsync(tag, offset, token), cancellationToken)
+                view, position, (part, offset, token) => queries.Open(view, part).ByTagAsync(tag, offset, token), cancellationToken,
+                readAheadEvents: ReadsAhead ? PageEvents : null)
             {
                 HasReturned = hasReturned, ReportsCatchingUp = ReportsCatchingUp,
             };

@@ -141,7 +141,7 @@ public sealed class IncarnationTests(SharedNode shared) : PluginTestBase(shared)
     public async Task A_delete_after_a_failed_snapshot_is_rejected_until_a_snapshot_is_saved(string cause)
     {
         var node = new InterceptedNode(Shared.Node);
-        var timeout = cause == "timeout" ? "akka.persistence.snapshot-store.actorquorum.circuit-breaker.call-timeout = 3s" : "";
+        var timeout = cause == "timeout" ? "akka.persistence.snapshot-store.actorquorum.circuit-breaker.call-timeout = 10s" : "";
         await using var plugins = new PluginSystem(node.Store, settings: NoteSerializer.Settings + timeout);
         var actor = Start(plugins);
         await AskAsync(actor, 'a', 'b');

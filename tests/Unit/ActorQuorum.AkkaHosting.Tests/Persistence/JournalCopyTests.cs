@@ -1,3 +1,6 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.StateMachine.Journal.Slots;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
@@ -35,6 +38,27 @@ public sealed class JournalCopyTests(SharedNode shared)
             (await DescribeAsync(plugins, s_quorum)).ShouldBe(expected);
             (await DescribeAsync(plugins, back)).ShouldBe(expected);
         }
+    }
+
+    [Theory]
+    [InlineData(ProjectionsOnImport.Stop)]
+    [InlineData(ProjectionsOnImport.Deliver)]
+    public async Task A_copy_into_a_journal_that_a_projection_has_read_needs_a_choice(ProjectionsOnImport choice)
+    {
+        await using var plugins = new PluginSystem(shared.Store, settings: NoteSerializer.Settings, more: _second.ToConfig());
+        await FillAsync(plugins);
+        var target = PluginConnections.Of(plugins.System).GetRouter(_second.KeyPrefix!);
+        var part = (await target.RequireAllAsync(default)).Parts[0];
+        await ProjectionRegistration.ChangeAsync(part, "p", stored => stored with { Slot = new("t", 999, ProjectionSlot.At(1)) }, default);
+
+        (await Should.ThrowAsync<QuorumException>(JournalCopy.RunAsync(plugins.System, ToSecond))).Message.ShouldContain("set Projections");
+        var options = new JournalCopyOptions { From = s_quorum, To = ToSecond.To, Projections = choice };
+        (await JournalCopy.RunAsync(plugins.System, options)).CopiedEvents.ShouldBe(4);
+
+        var projection = await ProjectionRegistration.ReadAsync(part, "p", default);
+        projection.Halt.ShouldBe(choice == ProjectionsOnImport.Stop ? Halt.AfterImport : Halt.None);
+        projection.Defects.ShouldBe(Defects.LacksDeletedEvents);
+        (await JournalCopy.RunAsync(plugins.System, ToSecond)).CopiedEvents.ShouldBe(0, "a copy that adds nothing needs no choice");
     }
 
     [Fact]

@@ -34,6 +34,7 @@ internal sealed class CopyRun
     private readonly ExtendedActorSystem _system;
     private readonly JournalCopyOptions _options;
     private readonly CopyProgressTracker _progress;
+    private readonly CopyProjectionGuard _projections;
     private readonly CopySide _from;
     private readonly CopySide _to;
     private readonly CopySource _source;
@@ -46,8 +47,11 @@ internal sealed class CopyRun
     /// <summary>The persistence IDs whose deleted events no copied snapshot replaces, unless the user has skipped those events.</summary>
     private readonly ConcurrentBag<string> _incomplete = [];
 
-    public CopyRun(CopySystems systems, JournalCopyOptions options, CopyProgressTracker progress, CancellationToken stop)
+    public CopyRun(
+        CopySystems systems, JournalCopyOptions options, CopyProgressTracker progress, CopyProjectionGuard projections,
+        CancellationToken stop)
     {
+        _projections = projections;
         _system = systems.Events;
         _verifier = new(systems);
         _options = options;
@@ -218,7 +222,12 @@ internal sealed class CopyRun
 
         // If the source has no events left, write a placeholder to carry its highest sequence number over. It is deleted below.
         if (page.Count == 0 && _copied[id] < highest)
+        {
+            await _projections.BeforeEventsAsync().ConfigureAwait(false);
+            await _projections.BeforeTruncatedIdAsync(id).ConfigureAwait(false);
             await _to.WriteAsync([new(new Persistent(Placeholder, highest, id, writerGuid: "copy"), [])], _copied).ConfigureAwait(false);
+        }
+
         var isLastEventSkipped = page.Count > 0 && _source.SkipsEvent(id, highest);
         var newestSnapshot = await CopySnapshotsAsync(id).ConfigureAwait(false);
 
@@ -289,6 +298,10 @@ internal sealed class CopyRun
 
     private async Task WriteAsync(List<CopiedEvent> events)
     {
+        if (events.Count > 0) await _projections.BeforeEventsAsync().ConfigureAwait(false);
+        foreach (var (first, _) in events.DistinctBy(next => next.Event.PersistenceId))
+            if (first.SequenceNr > 1 && _copied[first.PersistenceId] == 0)
+                await _projections.BeforeTruncatedIdAsync(first.PersistenceId).ConfigureAwait(false);
         await _to.WriteAsync(events, _copied).ConfigureAwait(false);
         foreach (var (next, _) in events) _copied[next.PersistenceId] = next.SequenceNr;
         _progress.Count(counts => counts with { CopiedEvents = counts.CopiedEvents + events.Count });

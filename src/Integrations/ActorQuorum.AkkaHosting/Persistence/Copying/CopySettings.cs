@@ -18,6 +18,9 @@ internal sealed class CopySettings(Config systemConfig, PersistencePlugins plugi
 {
     public bool UsesQuorum => ListClasses().Any(type => type == typeof(QuorumJournal) || type == typeof(QuorumSnapshotStore));
 
+    /// <summary>The journal's key prefix, or null if the journal is not ActorQuorum's.</summary>
+    public string? QuorumKeyPrefix => FindClass(plugins.Journal) == typeof(QuorumJournal) ? GetKeyPrefix(plugins.Journal) : null;
+
     public bool HasEventsInMemory => typeof(MemoryJournal).IsAssignableFrom(FindClass(plugins.Journal));
 
     public bool HasSnapshotsInMemory => typeof(MemorySnapshotStore).IsAssignableFrom(FindClass(plugins.SnapshotStore));

@@ -1,3 +1,4 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.AkkaHosting.Persistence.Copying;
 using Akka.Actor;
 
@@ -20,6 +21,9 @@ public sealed class JournalCopy
     /// <param name="cancellationToken">Stops the copy.</param>
     /// <returns>The final counts.</returns>
     /// <exception cref="ArgumentException">An option or a plugin's setting is wrong. Nothing was copied.</exception>
+    /// <exception cref="QuorumException">
+    /// A projection has read the target, and <see cref="JournalCopyOptions.Projections"/> does not say what it should do.
+    /// </exception>
     /// <exception cref="InvalidDataException">
     /// The two sides differ, an event or a snapshot cannot be copied unchanged, or the target would lack tags or events and
     /// <see cref="JournalCopyOptions.AcceptedLosses"/> does not allow that.
@@ -41,14 +45,15 @@ public sealed class JournalCopy
         to.Check();
         var counter = new CopyProgressTracker(system.Log, options);
         var caller = (ExtendedActorSystem)system;
+        var target = to.QuorumKeyPrefix is { } prefix ? PluginConnections.Of(system).GetRouter(prefix) : null;
+        var projections = new CopyProjectionGuard(target, options.Projections, cancellationToken);
 
         // Raw bytes are copied in a second actor system, with its own instances of the plugins. That system cannot see the contents of an
         // in-memory plugin, so those are copied as objects.
         var copiesEventBytes = !options.CopiesObjects && !from.HasEventsInMemory && !to.HasEventsInMemory;
         var copiesSnapshotBytes =
             !options.CopiesObjects && options.From.SnapshotStore is not null && !from.HasSnapshotsInMemory && !to.HasSnapshotsInMemory;
-        if (!copiesEventBytes && !copiesSnapshotBytes)
-            return await new CopyRun(new(caller, caller, caller), options, counter, cancellationToken).RunAsync().ConfigureAwait(false);
+        if (!copiesEventBytes && !copiesSnapshotBytes) return await CopyAsync(new(caller, caller, caller)).ConfigureAwait(false);
 
         // The source can contain serializer IDs that the caller's system does not configure. Such an ID is discovered only when a read
         // fails, so add it to the second system and restart the copy.
@@ -58,7 +63,7 @@ public sealed class JournalCopy
             var systems = new CopySystems(caller, copiesEventBytes ? rawSystem : caller, copiesSnapshotBytes ? rawSystem : caller);
             try
             {
-                return await new CopyRun(systems, options, counter, cancellationToken).RunAsync().ConfigureAwait(false);
+                return await CopyAsync(systems).ConfigureAwait(false);
             }
             catch (Exception e) when (RawPayloadSystem.FindUnknownId(e) is { } id && !extraSerializerIds.Contains(id))
             {
@@ -75,5 +80,8 @@ public sealed class JournalCopy
                 await rawSystem.Terminate().ConfigureAwait(false);
             }
         }
+
+        Task<JournalCopyProgress> CopyAsync(CopySystems systems) =>
+            new CopyRun(systems, options, counter, projections, cancellationToken).RunAsync();
     }
 }

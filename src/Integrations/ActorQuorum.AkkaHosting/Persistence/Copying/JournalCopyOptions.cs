@@ -61,6 +61,9 @@ public sealed class JournalCopyOptions
     /// <summary>The losses that do not fail the copy. By default, there are none.</summary>
     public JournalCopyLosses AcceptedLosses { get; init; }
 
+    /// <summary>What happens to the projections that have already read an ActorQuorum target. By default, the copy fails.</summary>
+    public ProjectionsOnImport Projections { get; init; }
+
     /// <summary>
     /// Whether to deserialize each payload and serialize it again, for a target that cannot store raw bytes. The objects on both sides must
     /// have the same fields. Any data that the source's serializer ignores while it deserializes is lost without an error.

@@ -17,7 +17,8 @@ run 'journal projections'
 
 # An event of another class makes the handler throw.
 event_line alice 3 'System.Object, System.Private.CoreLib' 1 >failing.jsonl
-aq journal import failing.jsonl
+if aq journal import failing.jsonl; then fail 'an import into a journal that a projection has read needs no choice'; fi
+aq journal import failing.jsonl --projections deliver
 eventually status_has "event 3 of 'alice'"
 run 'journal projections'
 confirm --skip
@@ -31,4 +32,8 @@ confirm --rebuild
 run --rebuild
 eventually total_is 250
 eventually status_has "event 3 of 'alice'"
+aq journal projections deposits --continue --all-events --yes
+eventually status_has 'all events'
+aq journal projections deposits --continue --tag deposits --yes
+eventually status_has "the tag 'deposits', active"
 for option in --from --continue --remove; do confirm $option; run $option; done
