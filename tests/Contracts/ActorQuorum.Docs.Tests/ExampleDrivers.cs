@@ -42,6 +42,7 @@ internal static partial class ExampleDrivers
         ["SettingsSetup"] = InHost("builder.AddOptionalSettings();"),
         ["Shop"] = WithActors("Shop.Configure(akka);", "system.ActorOf(Props.Create(() => new Writer(new Ordered(100))));"),
         ["Projections"] = WithActors("Projections.Add(akka.WithQuorumPersistence(), _ => Task.CompletedTask);", WriteDeposit),
+        ["Balances"] = WithActors("Balances.Add(akka.WithQuorumPersistence(), _ => Task.CompletedTask);", WriteDeposit),
         ["Bank"] = $"""
             var system = Bank.Start(new QuorumClient("127.0.0.1:2391"));
             {WriteDeposit}

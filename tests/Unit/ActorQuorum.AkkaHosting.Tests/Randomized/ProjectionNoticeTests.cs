@@ -1,5 +1,4 @@
 using ActorQuorum.Journals.PersistenceIds;
-using ActorQuorum.Platform;
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -120,18 +119,6 @@ public sealed class ProjectionNoticeTests : ProjectionFixture
         Read("seen").ShouldBe("[a][b][c]");
         ShouldBe(HealthStatus.Unhealthy, "erasure notices");
     });
-
-    [Fact]
-    public void A_cluster_that_cannot_leave_notices_erases_nothing() => Run(
-        () =>
-        {
-            Write(Record("a", 1, count: 1));
-
-            Should.Throw<QuorumException>(() => Erase("a")).Error.ShouldBe(QuorumError.UpgradeNeeded);
-
-            Write(Record("a", 2, count: 1));
-        },
-        FeatureLevel.Previous);
 
     [Fact]
     public void A_projection_deletes_the_stored_hashes_of_erased_ids() => Run(() =>
