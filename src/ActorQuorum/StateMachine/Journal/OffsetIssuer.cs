@@ -4,7 +4,7 @@ using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Journal;
 
-/// <summary>What the state machine knows about a command that takes offsets of a journal.</summary>
+/// <summary>The circumstances of a command that takes offsets of a journal.</summary>
 /// <param name="Revision">The command's revision.</param>
 /// <param name="ClusterId">The ID of the Raft cluster, which a restore changes.</param>
 /// <param name="Time">The leader's clock in microseconds, or zero.</param>

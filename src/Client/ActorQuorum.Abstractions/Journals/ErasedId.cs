@@ -29,7 +29,7 @@ public sealed record ErasedId
 
     /// <summary>
     /// The projections that have missed events of the persistence ID, because they were not running or did not catch up within 15 seconds.
-    /// Each is degraded until an operator has corrected its read model and continued it.
+    /// Such a projection is degraded until an operator has corrected its read model and continued it.
     /// </summary>
     public IReadOnlyList<string> OvertakenProjections { get; internal init; } = [];
 

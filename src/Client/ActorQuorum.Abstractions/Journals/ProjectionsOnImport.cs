@@ -1,8 +1,8 @@
 namespace ActorQuorum;
 
 /// <summary>
-/// What an import does to the projections that have already read the journal. The journal cannot know whether their read models contain
-/// the imported events, for example under another persistence ID.
+/// The effect of an import on the projections that have already read the journal. The journal cannot know whether their read models
+/// contain the imported events, for example under another persistence ID.
 /// </summary>
 public enum ProjectionsOnImport
 {

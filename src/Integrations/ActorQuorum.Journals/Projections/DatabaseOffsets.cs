@@ -10,8 +10,8 @@ namespace ActorQuorum.Journals.Projections;
 /// Projection's JDBC module. That makes delivery exactly once.
 /// </summary>
 /// <remarks>
-/// The database is the authority. The worker copies its positions to its <see cref="WorkerOffsets"/> afterwards, because the journal's
-/// retention, erasures and <c>aq</c> cannot reach the database. So the copy is never ahead, unless the database was restored:
+/// Only the rows count. The worker copies its positions to its <see cref="WorkerOffsets"/> afterwards, because the journal's
+/// retention, erasures and <c>aq</c> cannot reach the database. The copy is therefore never ahead, unless the database was restored:
 /// <list type="number">
 /// <item>A new worker claims the copy, and then the rows.</item>
 /// <item>If the rows are behind the copy, it checks that the journal has dropped nothing after them, and otherwise fails.</item>

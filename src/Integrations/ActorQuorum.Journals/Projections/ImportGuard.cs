@@ -22,7 +22,7 @@ internal sealed record RepairErasure(JournalPart Part, long ErasedAt);
 /// events, and so it can receive them. The other projections stop.
 /// </remarks>
 /// <param name="router">The journal.</param>
-/// <param name="choice">What the operator has said.</param>
+/// <param name="choice">The operator's choice.</param>
 /// <param name="remedy">The sentence that tells the operator how to choose.</param>
 internal sealed class ImportGuard(JournalRouter router, ProjectionsOnImport choice, string remedy)
 {

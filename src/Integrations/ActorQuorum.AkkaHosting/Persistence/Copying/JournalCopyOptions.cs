@@ -61,7 +61,7 @@ public sealed class JournalCopyOptions
     /// <summary>The losses that do not fail the copy. By default, there are none.</summary>
     public JournalCopyLosses AcceptedLosses { get; init; }
 
-    /// <summary>What happens to the projections that have already read an ActorQuorum target. By default, the copy fails.</summary>
+    /// <summary>The choice for the projections that have already read an ActorQuorum target. By default, the copy fails.</summary>
     public ProjectionsOnImport Projections { get; init; }
 
     /// <summary>

@@ -5,7 +5,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.AkkaHosting.Persistence.Projections;
 
 /// <summary>
-/// What one call of a projection's handler or erasure callback may use. Only one of its transactions commits with the offset, so asking for
+/// The resources of one call of a projection's handler or callback. Only one of its transactions commits with the offset, so asking for
 /// the other fails instead of losing writes.
 /// </summary>
 internal sealed record HandlerScope(HandlerCall Call, QuorumStore Store, IServiceProvider Services)
