@@ -40,7 +40,7 @@ internal static class JournalBenchmark
         try
         {
             await using var postgres = new PostgresPair();
-            await using var database = PostgresPair.IsInstalled ? await postgres.StartAsync(files, Writers) : null;
+            await using var database = PostgresPrograms.AreInstalled ? await postgres.StartAsync(files, Writers) : null;
             List<(string Name, Writer Write)> loads =
             [
                 ("journal", CreateActors(system, "")),

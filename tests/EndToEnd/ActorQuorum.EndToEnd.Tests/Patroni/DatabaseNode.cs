@@ -23,7 +23,7 @@ internal sealed class DatabaseNode(string name, string folder, string sqlAddress
     /// <param name="endpoints">Client addresses of the etcd or ActorQuorum cluster that stores Patroni's state.</param>
     public async Task ConfigureAsync(string endpoints)
     {
-        await DatabasePrograms.CreateFolderAsync(folder);
+        await PostgresPrograms.CreateFolderAsync(folder);
         await File.WriteAllTextAsync(Path.Combine(folder, "patroni.yml"), $$"""
             scope: orders
             name: {{name}}
@@ -49,7 +49,7 @@ internal sealed class DatabaseNode(string name, string folder, string sqlAddress
               listen: {{sqlAddress}}
               connect_address: {{sqlAddress}}
               data_dir: {{DataDirectory}}
-              bin_dir: {{DatabasePrograms.PostgresFolder}}
+              bin_dir: {{PostgresPrograms.Folder}}
               pgpass: {{folder}}/pgpass
               authentication:
                 superuser: { username: postgres }
