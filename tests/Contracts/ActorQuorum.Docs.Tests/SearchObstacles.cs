@@ -18,7 +18,7 @@ internal static partial class SearchObstacles
         ("Akka.Cluster", @"WithClustering\(|WithQuorumClusterFormation\(|provider = cluster"),
         ("Akka.Remote", @"WithRemoting\("),
         ("Aspire", @"DistributedApplication\."),
-        ("a real database", "DbDataSource|JournalCopyOptions"),
+        ("a real database", "DbDataSource|DbTransaction|JournalCopyOptions"),
         ("Data Protection's blocking calls", @"PersistKeysToQuorum\("),
         ("UDP broadcasts", @"VotingNode\."),
         ("an OTLP exporter", @"UseOtlpExporter\("),

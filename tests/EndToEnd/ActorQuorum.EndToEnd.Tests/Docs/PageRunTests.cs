@@ -33,8 +33,15 @@ public abstract class PageRunTests(ITestOutputHelper output)
         PageSteps.Write(name, folder);
         var script = Path.Combine(Repository.Root, "tests", "EndToEnd", "ActorQuorum.EndToEnd.Tests", "Docs", "run-page.sh");
 
-        await using var run =
-            CliProcess.StartProgram("unshare", [.. s_isolation, "bash", script, name, folder.Path, AppContext.BaseDirectory]);
+        // PostgreSQL runs outside the namespaces, where its user exists. A page reaches it through its Unix socket.
+        var needsDatabase = new Page(name.Split('#')[0]).Blocks.SelectMany(block => block.Commands)
+            .Any(command => command.StartsWith("psql ", StringComparison.Ordinal));
+        Skip.If(needsDatabase && !PostgresPrograms.AreInstalled, PostgresPrograms.SkipReason);
+        await using var postgres = needsDatabase ? await PostgresServer.StartTemporaryAsync() : null;
+        string[] variables = postgres is null ? [] : [$"PGHOST={postgres.SocketFolder}", $"PGPORT={postgres.Port}"];
+
+        await using var run = CliProcess.StartProgram(
+            "unshare", [.. s_isolation, "env", .. variables, "bash", script, name, folder.Path, AppContext.BaseDirectory]);
 
         // Each wait of the script has its own limit. This one only ends a command that hangs.
         await run.WaitForExitAsync(TimeSpan.FromMinutes(10));
