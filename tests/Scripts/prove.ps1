@@ -64,6 +64,8 @@ $proofs = [ordered]@{
     bank     = ($chaos, 'bank', "$runs/bank", 1, 8, 'samples/Bank/bin/Debug/net11.0/Bank.dll'), '^(faults|transfers \w+|money .*): .*'
     growth   = ($chaos, 'bank', "$runs/growth", $firstSeed, 6, 'samples/Bank/bin/Debug/net11.0/Bank.dll', $aq),
         '^(faults|transfers \w+|money .*|journal): .*'
+    sql      = ($chaos, 'sql', "$runs/sql", $firstSeed, ($options['minutes'] ?? 10), $aq),
+        '^(kills|pauses|erasures|restores [\w ]+|exact totals|violation|skipped): .*'
     pressure = ($chaos, 'pressure', "$runs/pressure", $firstSeed, $seedCount, $minutes, $pressed), '^(seeds|failed|gets|deletes): .*'
     power    = ($chaos, 'power', "$runs/power", $firstSeed, ($options['cuts'] ?? 200), $pressed), '^(cuts|failed|skipped): .*'
     windows  = (($chaos, 'windows', "$runs/windows", "$runs/wine", 'tests/EndToEnd/WineRunner/failures.txt') + (Get-DefaultSuite)),
@@ -94,7 +96,7 @@ if ($args -notcontains 'no-build' -and $names.Count -gt $pressing.Count) {
 }
 
 # Twenty members share the machine, so they are precompiled.
-if ($names -contains 'akka' -or $names -contains 'bank' -or $names -contains 'growth' -or $names -contains 'windows' -or $pressing) {
+if (@($names | Where-Object { $_ -in 'akka', 'bank', 'growth', 'sql', 'windows' }) -or $pressing) {
     dotnet publish tests/EndToEnd/ActorQuorum.Chaos -c Release --use-current-runtime --no-self-contained -p:PublishReadyToRun=true -o "$runs/driver"
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }

@@ -6,6 +6,7 @@ using ActorQuorum.Chaos.Histories;
 using ActorQuorum.Chaos.Member;
 using ActorQuorum.Chaos.Platforms;
 using ActorQuorum.Chaos.Pressure;
+using ActorQuorum.Chaos.Sql;
 
 namespace ActorQuorum.Chaos;
 
@@ -20,6 +21,7 @@ internal static class ChaosProgram
           bank DIRECTORY SEED FAULTS PROGRAM [AQ]
                                                 injects FAULTS faults into samples/Bank, whose Bank.dll is PROGRAM;
                                                 with the program AQ, its journal grows to three clusters meanwhile
+          sql DIRECTORY SEED MINUTES AQ         kills and pauses three replicas that project into PostgreSQL, and restores their database
           pressure DIRECTORY SEED SEEDS MINUTES PROGRAM
                                                 loads three nodes of the aq in PROGRAM, until SEEDS seeds or MINUTES minutes are over
           power DIRECTORY SEED CUTS PROGRAM     cuts the power of disk images under the aq in PROGRAM; needs root
@@ -51,6 +53,16 @@ internal static class ChaosProgram
                 var aq = more.Select(Path.GetFullPath).FirstOrDefault();
                 return await Sandbox.RunAsync(
                     args, () => BankRun.RunAsync(Path.GetFullPath(directory), Path.GetFullPath(program), seed, count, aq));
+            case ["sql", var directory, var first, var time, var program]
+                when IsEmpty(directory) && int.TryParse(first, out _) && int.TryParse(time, out _) && File.Exists(program):
+                return await SqlRun.StartAsync(args);
+            case ["sql-driver", var directory, var first, var time, var program, var socketFolder, var number]
+                when int.TryParse(first, out var seed) && int.TryParse(time, out var minutes) && int.TryParse(number, out var port):
+                return await Sandbox.RunAsync(args, () => SqlRun.RunAsync(
+                    Path.GetFullPath(directory), seed, TimeSpan.FromMinutes(minutes), Path.GetFullPath(program), socketFolder, port));
+            case ["sql-replica", var name, var endpoint, var connectionString]:
+                await ReplicaProgram.RunAsync(name, endpoint, connectionString);
+                return 0;
             case ["pressure", var directory, var first, var length, var time, var program]
                 when IsEmpty(directory) && ulong.TryParse(first, out var seed) && int.TryParse(length, out var count) && count > 0
                 && int.TryParse(time, out var minutes) && minutes > 0 && File.Exists(program):

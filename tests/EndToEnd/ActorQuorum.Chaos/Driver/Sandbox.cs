@@ -23,6 +23,12 @@ internal static class Sandbox
             return await drive();
         }
 
+        return await EnterAsync(args, isCrowded, keepsUser);
+    }
+
+    /// <summary>Starts this program in a new sandbox, and returns its exit code.</summary>
+    public static async Task<int> EnterAsync(string[] args, bool isCrowded = true, bool keepsUser = false)
+    {
         string[] user = keepsUser ? [] : ["--map-root-user"];
         var start = new ProcessStartInfo(
             "unshare", [.. user, "--net", "--pid", "--fork", "--kill-child", "--mount-proc", .. Command, .. args])
