@@ -10,6 +10,8 @@ const string Usage = """
       journal [ROUNDS]     256 persistent actors on three nodes, compared with the node's own puts and with inserts into PostgreSQL
                            with a synchronous standby; and the replay of one actor (default 5 rounds)
       events N,... [AQ]    fills a journal on one node with a heap of 512 MiB; its memory, disk, restart and cold replay at each N
+      sql N,... ROUNDS [AQ]
+                           a projection catches up on N events into PostgreSQL, compared with the same inserts without a projection
       processors [ROUNDS]  64 callers of one processor on one key; three nodes in one process (default 9 rounds)
       restart [ENTRIES]    restart time of a single node with ENTRIES 100-byte log entries (default 1000000),
                            and then with a snapshot plus 100000 entries
@@ -38,7 +40,7 @@ const string Usage = """
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency under four attacks: unread responses,
                            silent connections, TXNS transactions with large responses (default 1000000), and large sorts
-      all                  everything except start, growth, events, clusters, singleton and attack
+      all                  everything except start, growth, events, sql, clusters, singleton and attack
     tests/Benchmarks/Comparisons has the comparisons with etcd and ZooKeeper, and with the locks of PostgreSQL and Redis.
     """;
 
@@ -52,6 +54,9 @@ switch (args)
     case ["journal", var rounds]: await JournalBenchmark.RunAsync(Number(rounds)); return 0;
     case ["events", var sizes, .. { Length: < 2 } program]:
         await JournalGrowthBenchmark.RunAsync([.. sizes.Split(',').Select(Number)], program.FirstOrDefault());
+        return 0;
+    case ["sql", var sizes, var rounds, .. { Length: < 2 } program]:
+        await SqlProjectionBenchmark.RunAsync([.. sizes.Split(',').Select(Number)], Number(rounds), program.FirstOrDefault());
         return 0;
     case ["clusters", var rounds, .. { Length: < 2 } program]:
         await JournalClustersBenchmark.RunAsync(Number(rounds), program.FirstOrDefault());
