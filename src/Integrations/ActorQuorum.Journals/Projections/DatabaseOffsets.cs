@@ -121,37 +121,50 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
         var owner = (long)(Scheduler.NewId() >> 1) | 1;
         var own = positions.Restrict(slices.First, slices.Last).ConvertAll(position => new OffsetRow(position, owner));
         var others = positions.Restrict(0, slices.First - 1).Concat(positions.Restrict(slices.Last + 1, SliceRange.Count));
-        await table.TryReplaceAsync(overlapping, [.. own, .. others.Select(next => new OffsetRow(next, Owner: 0))], work: null, stop)
-            .AnyContext();
-        return own;
+        try
+        {
+            await table.TryReplaceAsync(overlapping, [.. own, .. others.Select(next => new OffsetRow(next, Owner: 0))], work: null, stop)
+                .AnyContext();
+            return own;
+        }
+        catch (DbException) when (rows.Count == 0)
+        {
+            // The primary key fails if another worker has inserted the first rows, which is no error.
+            if ((await table.ReadAsync(stop).AnyContext()).Count > 0) throw new WorkerReplacedException();
+            throw;
+        }
     }
 
-    /// <summary>Returns the lowest offset of the rows in each cluster for which they are behind the copy.</summary>
-    private static Dictionary<int, long> FindRewound(List<JournalPosition> rows, List<JournalPosition> copy) => (
-        from pair in rows.Pair(copy)
-        from cluster in copy.Clusters
-        where pair.Own.GetOffset(cluster) < pair.Other.GetOffset(cluster)
-        group pair.Own.GetOffset(cluster) by cluster).ToDictionary(offsets => offsets.Key, offsets => offsets.Min());
+    /// <summary>Returns the offsets of the rows that are behind the copy.</summary>
+    private static List<Rewind> FindRewound(List<JournalPosition> rows, List<JournalPosition> copy) =>
+    [
+        .. from pair in rows.Pair(copy)
+           from cluster in copy.Clusters
+           where pair.Own.GetOffset(cluster) < pair.Other.GetOffset(cluster)
+           select new Rewind(cluster, pair.Own.Slices, pair.Own.GetOffset(cluster)),
+    ];
 
-    private static async Task<bool> HasDroppedAsync(ProjectionPlan plan, Dictionary<int, long> rewound, CancellationToken stop)
+    private static async Task<bool> HasDroppedAsync(ProjectionPlan plan, List<Rewind> rewound, CancellationToken stop)
     {
         var clusters = await new ProjectionAdmin(plan.Journal).ReadAsync(plan.Name, stop).AnyContext();
-        return clusters.Index().Any(next => rewound.TryGetValue(next.Index, out var offset) && next.Item.Counters.DroppedTo > offset);
+        return rewound.Exists(next =>
+            clusters[next.Cluster].Counters.Dropped.HasAnyAfter(next.Offset, next.Slices.First, next.Slices.Last));
     }
 
     /// <summary>
     /// Makes the clusters retain deleted events from the rewound offsets on, and records a gap if one was dropped since the first check.
     /// </summary>
-    private static async Task RetainAgainAsync(ProjectionPlan plan, Dictionary<int, long> rewound, CancellationToken stop)
+    private static async Task RetainAgainAsync(ProjectionPlan plan, List<Rewind> rewound, CancellationToken stop)
     {
         var parts = plan.Journal.Current!.Parts;
-        foreach (var (cluster, part) in parts.Index().Where(next => rewound.ContainsKey(next.Index)))
+        foreach (var inCluster in rewound.GroupBy(next => next.Cluster))
         {
-            await ProjectionRegistration.ChangeAsync(part, plan.Name, Rewind, stop).AnyContext();
+            var lowest = inCluster.Min(next => next.Offset);
+            await ProjectionRegistration.ChangeAsync(parts[inCluster.Key], plan.Name, Lower, stop).AnyContext();
 
-            ProjectionRegistration Rewind(ProjectionRegistration stored)
+            ProjectionRegistration Lower(ProjectionRegistration stored)
             {
-                var positions = stored.Slot.Positions.ConvertAll(next => next with { Offset = Math.Min(next.Offset, rewound[cluster]) });
+                var positions = stored.Slot.Positions.ConvertAll(next => next with { Offset = Math.Min(next.Offset, lowest) });
                 return stored with { Slot = stored.Slot with { Positions = positions } };
             }
         }
@@ -169,4 +182,7 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
         _copied = Positions;
         _copiedAt = Scheduler.Time.GetTimestamp();
     }
+
+    /// <summary>The offset to which a restore of the database has returned some slices in one cluster.</summary>
+    private sealed record Rewind(int Cluster, SliceRange Slices, long Offset);
 }

@@ -37,18 +37,19 @@ internal sealed class OffsetTable(ProjectionPlan plan)
         {
             return await SelectAsync(connection, cancellationToken).AnyContext();
         }
-        catch (DbException unreadable)
+        catch (DbException)
         {
-            // No portable statement asks whether a table exists. If another worker creates it first, this worker's next attempt succeeds.
+            // No portable statement asks whether a table exists. The creation also fails if another worker was faster, so select again.
+            var creation = (Task)ExecuteAsync(connection, transaction: null, CreateTable, cancellationToken);
+            await creation.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             try
             {
-                await ExecuteAsync(connection, transaction: null, CreateTable, cancellationToken).AnyContext();
-                return [];
+                return await SelectAsync(connection, cancellationToken).AnyContext();
             }
-            catch (DbException uncreatable)
+            catch (DbException e)
             {
-                throw new IOException(
-                    $"the table {Name} can be neither read ({unreadable.Message}) nor created ({uncreatable.Message})", unreadable);
+                var cause = creation.Exception?.InnerException?.Message;
+                throw new IOException($"the table {Name} can be neither read ({e.Message}) nor created ({cause})", e);
             }
         }
     }

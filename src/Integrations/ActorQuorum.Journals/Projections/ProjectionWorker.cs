@@ -25,6 +25,9 @@ namespace ActorQuorum.Journals.Projections;
 /// </remarks>
 internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix, SliceRange slices)
 {
+    /// <summary>Each page costs a read of the registration, so a worker that is behind reads several small batches at once.</summary>
+    private const int MinPageEvents = 256;
+
     private readonly Backoff _backoff = new(plan.MinBackoff, plan.MaxBackoff);
     private readonly LostOffsets _lostOffsets = new(plan.Journal);
 
@@ -140,8 +143,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     {
         var queries = new SlicedQueries(plan.Journal, IsLive: true)
         {
-            Slices = slices, ReportsCatchingUp = true, PageEvents = plan.BatchSize, ReadRetainedEvents = ReadRetainedAsync,
-            ChangeSeen = StartLag, Wake = plan.Wake, ReadsAhead = true,
+            Slices = slices, ReportsCatchingUp = true, PageEvents = Math.Max(plan.BatchSize, MinPageEvents),
+            ReadRetainedEvents = ReadRetainedAsync, ChangeSeen = StartLag, Wake = plan.Wake, ReadsAhead = true,
         };
         HashSet<(int Cluster, int Era)> checkedEras = [];
         try

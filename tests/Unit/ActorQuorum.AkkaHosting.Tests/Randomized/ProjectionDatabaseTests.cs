@@ -74,6 +74,9 @@ public sealed class ProjectionDatabaseTests : ProjectionFixture, IDisposable
         StartWithDatabase(workers: 2);
         WriteToAll(1);
         Delete(to: 1);
+
+        // The other worker's offset stays before this notice.
+        Erase("earlier");
         Wait(3);
         _view.SaveBackup();
         WriteToAll(2);

@@ -32,7 +32,7 @@ internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys
     /// <summary>Whether the feature level permits projections.</summary>
     public bool HasProjections { get; init; }
 
-    /// <summary>Whether the feature level permits <see cref="Slots.SlotCounters.DroppedTo"/>.</summary>
+    /// <summary>Whether the feature level permits <see cref="Slots.SlotCounters.Dropped"/>.</summary>
     public bool RecordsDroppedEvents { get; init; }
 
     /// <summary>See <see cref="IssueContext.SkippedTo"/>.</summary>

@@ -33,7 +33,7 @@ internal static class ProjectionRetention
                 if (deleted.FindOffset(context.Index, entry) is not { } offset) continue;
                 if (!slot.Needs(deleted.Id, offset))
                 {
-                    counters = Drop(context, counters, offset);
+                    counters = Drop(context, counters, deleted.Id, offset);
                     continue;
                 }
 
@@ -43,7 +43,7 @@ internal static class ProjectionRetention
                 if (writes.ContainsKey(key) || context.Find(key) is not null) continue;
                 if (context.Find(context.Keys.Record(deleted.Id, entry.LastSequenceNr)) is not { } record) continue;
                 if (TryReserve(ref counters, slot, record.ValueLength)) writes[key] = record.Value.ToArray();
-                else counters = Drop(context, counters, offset);
+                else counters = Drop(context, counters, deleted.Id, offset);
             }
 
             if (counters != storedCounters) writes[keys.Counters] = counters.Encode();
@@ -78,15 +78,15 @@ internal static class ProjectionRetention
         var notice = new PackedWriter().Text(persistenceId).Written.ToArray();
         foreach (var (keys, slot, stored) in slots)
         {
-            var counters = Drop(context, stored, offset) with { Erasures = stored.Erasures + 1 };
+            var counters = Drop(context, stored, id, offset) with { Erasures = stored.Erasures + 1 };
             if (TryReserve(ref counters, slot, notice.Length)) context.Put(keys.GetNoticeKey(offset, id), notice);
             context.Put(keys.Counters, counters.Encode());
         }
     }
 
     /// <summary>Records that the event or notice at an offset can no longer be read.</summary>
-    public static SlotCounters Drop(JournalChangeContext context, SlotCounters counters, long offset) =>
-        context.RecordsDroppedEvents ? counters with { DroppedTo = Math.Max(counters.DroppedTo, offset) } : counters;
+    public static SlotCounters Drop(JournalChangeContext context, SlotCounters counters, KeyName id, long offset) =>
+        context.RecordsDroppedEvents ? counters with { Dropped = counters.Dropped.Add(id, offset) } : counters;
 
     /// <summary>Increments the erasure counter of each slot.</summary>
     public static void CountErasure(JournalChangeContext context)

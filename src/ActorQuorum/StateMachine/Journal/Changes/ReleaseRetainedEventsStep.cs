@@ -43,7 +43,7 @@ internal sealed record ReleaseRetainedEventsStep(KeyName Name, long ModifiedAt, 
             var kept = context.Find(keys.GetRetainedKey(record.LastOffset, record.Id, record.LastSequenceNr))
                 ?? context.Find(keys.GetNoticeKey(record.LastOffset, record.Id));
             if (kept is null) continue;
-            counters = ProjectionRetention.Drop(context, counters, record.LastOffset);
+            counters = ProjectionRetention.Drop(context, counters, record.Id, record.LastOffset);
             freedBytes += SlotCounters.KeyBytes + kept.ValueLength;
             context.Index.Delete(kept, context.Revision);
         }

@@ -64,23 +64,19 @@ internal readonly record struct SlotCounters(long KeptBytes, long Losses, long E
     /// <summary>The overhead that is counted for each retained record, in addition to its value.</summary>
     public const int KeyBytes = 256;
 
-    /// <summary>
-    /// The highest offset of an event or notice for the projection that the journal no longer has, or zero. A read model that returns to a
-    /// lower offset cannot catch up.
-    /// </summary>
-    public long DroppedTo { get; init; }
+    public DroppedOffsets Dropped { get; init; }
 
     /// <summary>An empty value stands for a missing key.</summary>
     public static SlotCounters Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (value.IsEmpty) return default;
         var reader = new PackedReader(key, value);
-        return new(reader.Number(), reader.Number(), reader.Number()) { DroppedTo = reader.IsAtEnd ? 0 : reader.Number() };
+        return new(reader.Number(), reader.Number(), reader.Number()) { Dropped = DroppedOffsets.Read(ref reader) };
     }
 
     public byte[] Encode()
     {
         var writer = new PackedWriter().Number(KeptBytes).Number(Losses).Number(Erasures);
-        return (DroppedTo == 0 ? writer : writer.Number(DroppedTo)).Written.ToArray();
+        return (Dropped.Value is { } dropped ? writer.Bytes(dropped.Span) : writer).Written.ToArray();
     }
 }
