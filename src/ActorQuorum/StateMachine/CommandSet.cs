@@ -90,7 +90,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     {
         CommandKind.Txn when request.Span.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,
         CommandKind.Append => AppendBatch.GetLevel(request.Span),
-        CommandKind.ChangeJournal => JournalChange.Read(request)?.Level,
+        CommandKind.ChangeJournal when JournalChange.Read(request) is { Level: FeatureLevel.JournalLosses } => FeatureLevel.JournalLosses,
         CommandKind.Auth => GetLevelOfAuthChange(request.Span),
         _ => null,
     };

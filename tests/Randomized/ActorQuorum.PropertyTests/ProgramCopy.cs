@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace ActorQuorum.PropertyTests;
 
 internal static class ProgramCopy
@@ -7,7 +9,11 @@ internal static class ProgramCopy
     {
         if (Directory.Exists(folder)) Directory.Delete(folder, recursive: true);
         Directory.CreateDirectory(folder);
-        foreach (var path in Directory.GetFiles(AppContext.BaseDirectory)) File.Copy(path, Path.Combine(folder, Path.GetFileName(path)));
+
+        // The folder "runtimes" has the native library of SQLite.
+        var native = Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "runtimes", RuntimeInformation.RuntimeIdentifier, "native"));
+        foreach (var path in Directory.GetFiles(AppContext.BaseDirectory).Concat(native))
+            File.Copy(path, Path.Combine(folder, Path.GetFileName(path)));
         return Path.Combine(folder, Path.GetFileName(typeof(ProgramCopy).Assembly.Location));
     }
 }

@@ -135,12 +135,10 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         List<AddedEvents> added = [];
         foreach (var (persistenceId, id) in growing)
         {
-            var part = id.Location.Part;
-            var blocked = id.Location.Record.AwaitsRepair
-                ? (await new StoreReader(part.NonUrgent).GetAsync(part.Keys.Head(id.Location.Id), cancellationToken).AnyContext()).Entry
+            var repaired = id.Location.Record.AwaitsRepair
+                ? await RepairErasure.ReadAsync(id.Location, cancellationToken).AnyContext()
                 : null;
-            var lacksEvents = id.LacksFirstEvents && !DeletedEvents.IsOfSharding(persistenceId);
-            added.Add(new(id.NewTags.Contains, lacksEvents, blocked is null ? null : new(part, blocked.ModRevision)));
+            added.Add(new(id.NewTags.Contains, id.LacksFirstEvents && !DeletedEvents.IsOfSharding(persistenceId), repaired));
         }
 
         await Projections.ApplyAsync(added, cancellationToken).AnyContext();

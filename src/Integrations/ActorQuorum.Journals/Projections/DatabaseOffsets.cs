@@ -11,10 +11,12 @@ namespace ActorQuorum.Journals.Projections;
 /// </summary>
 /// <remarks>
 /// Only the rows count. The worker copies its positions to its <see cref="WorkerOffsets"/> afterwards, because the journal's
-/// retention, erasures and <c>aq</c> cannot reach the database. The copy is therefore never ahead, unless the database was restored:
+/// retention, erasures and <c>aq</c> cannot reach the database. The copy is therefore ahead only after a restore of the database,
+/// or if a worker without the database has run:
 /// <list type="number">
 /// <item>A new worker claims the copy, and then the rows.</item>
-/// <item>If the rows are behind the copy, it checks that the journal has dropped nothing after them, and otherwise fails.</item>
+/// <item>If the rows are behind the copy, it fails unless they were restored (see <see cref="CopiedOffsets"/>) and the journal has
+/// dropped nothing after them.</item>
 /// <item>It sets the copy to the rows, and continues from them.</item>
 /// </list>
 /// An idle worker also compares its rows now and then, because it has no commit that would reveal a restore.
@@ -28,13 +30,15 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
 
     private readonly OffsetTable _table;
     private readonly WorkerOffsets _copy;
+    private readonly CopiedOffsets _record;
     private readonly long _owner;
     private List<JournalPosition>? _copied;
     private long _copiedAt;
     private long _checkedAt = Scheduler.Time.GetTimestamp();
 
-    private DatabaseOffsets(OffsetTable table, WorkerOffsets copy, List<OffsetRow> rows)
+    private DatabaseOffsets(OffsetTable table, WorkerOffsets copy, CopiedOffsets record, List<OffsetRow> rows)
     {
+        _record = record;
         _table = table;
         _copy = copy;
         _owner = rows[0].Owner;
@@ -61,9 +65,16 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
             throw new QuorumException(QuorumError.Refused, plan.Remedies.NoDatabaseOffset);
         var slices = copy.Positions.Start.Slices;
         var own = await ClaimRowsAsync(table, rows, slices, isAccepted ? copy.Positions : [JournalPosition.Start], stop).AnyContext();
-        var offsets = new DatabaseOffsets(table, copy, own);
+        var record = new CopiedOffsets(plan.Store, offsetPrefix);
+        var offsets = new DatabaseOffsets(table, copy, record, own);
         var rewound = FindRewound(offsets.Positions, copy.Positions);
-        if (rewound.Count > 0)
+        if (rewound.Count > 0 && !await record.CoverAsync(copy.Positions, stop).AnyContext())
+        {
+            if (!isAccepted) throw new QuorumException(QuorumError.Refused, plan.Remedies.NoDatabaseOffset);
+            offsets.Positions = offsets.Positions.RaiseTo(copy.Positions).Merge();
+            await table.TryReplaceAsync(own, offsets.ToRows(offsets.Positions), work: null, stop).AnyContext();
+        }
+        else if (rewound.Count > 0)
         {
             if (!isAccepted && await HasDroppedAsync(plan, rewound, stop).AnyContext())
                 throw new QuorumException(QuorumError.Refused, plan.Remedies.DatabaseTooOld);
@@ -80,11 +91,13 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
     /// The order is checked after the rows are read, so a replica that was paused cannot rewind the workers that have started since.
     /// </remarks>
     public static async Task ReplaceAsync(
-        ProjectionPlan plan, JournalPosition target, Func<Task<bool>> isStillOrdered, CancellationToken stop)
+        ProjectionPlan plan, string offsetPrefix, JournalPosition target, Func<Task<bool>> isStillOrdered, CancellationToken stop)
     {
         var table = new OffsetTable(plan);
         var rows = await table.ReadAsync(stop).AnyContext();
-        if (await isStillOrdered().AnyContext()) await table.TryReplaceAsync(rows, [new(target, Owner: 0)], work: null, stop).AnyContext();
+        if (!await isStillOrdered().AnyContext()) return;
+        await table.TryReplaceAsync(rows, [new(target, Owner: 0)], work: null, stop).AnyContext();
+        await new CopiedOffsets(plan.Store, offsetPrefix).ClearAsync(stop).AnyContext();
     }
 
     public async Task<bool> TryCommitAsync(
@@ -178,7 +191,7 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
     private async Task CopyAsync(CancellationToken cancellationToken)
     {
         if (_copied == Positions) return;
-        await _copy.TryCommitAsync(new StoreTransaction(), Positions, cancellationToken).AnyContext();
+        await _copy.TryCommitAsync(_record.Record(Positions), Positions, cancellationToken).AnyContext();
         _copied = Positions;
         _copiedAt = Scheduler.Time.GetTimestamp();
     }

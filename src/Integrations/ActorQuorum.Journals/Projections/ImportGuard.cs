@@ -1,6 +1,8 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.Projections;
 
@@ -10,8 +12,24 @@ namespace ActorQuorum.Journals.Projections;
 /// <param name="Repaired">For a repair, its erasure. Otherwise null.</param>
 internal sealed record AddedEvents(Func<string?, bool> HasTag, bool LacksDeletedEvents = false, RepairErasure? Repaired = null);
 
-/// <summary>The cluster in which a persistence ID awaits its repair, and the revision at which its erasure ended.</summary>
-internal sealed record RepairErasure(JournalPart Part, long ErasedAt);
+/// <summary>The erasure with which the repair of a persistence ID began.</summary>
+/// <param name="Part">The cluster in which the ID awaits its import.</param>
+/// <param name="ErasedAt">The revision at which the erasure ended.</param>
+/// <param name="HadTag">Whether an erased event may have had a tag, which the repair can remove. Null stands for all events.</param>
+internal sealed record RepairErasure(JournalPart Part, long ErasedAt, Func<string?, bool> HadTag)
+{
+    public static async Task<RepairErasure> ReadAsync(IdLocation location, CancellationToken cancellationToken)
+    {
+        var part = location.Part;
+        var reader = new StoreReader(part.NonUrgent);
+        var (head, _) = await reader.GetAsync(part.Keys.Head(location.Id), cancellationToken).AnyContext();
+        var (stored, _) = await reader.GetAsync(part.Keys.Repairs, cancellationToken).AnyContext();
+
+        // A repair names only the ID's slice, and the cluster may have forgotten it.
+        var repairs = Repair.DecodeAll(part.Keys, (stored ?? new()).Value.Span).FindAll(next => next.Slice == Slices.Of(location.Id));
+        return new(part, (head ?? new()).ModRevision, tag => repairs.Count == 0 || repairs.Exists(next => next.MayHaveTag(tag)));
+    }
+}
 
 /// <summary>
 /// Applies the operator's choice to a journal's projections before an import stores events. Imported events get new offsets, and nothing
@@ -45,7 +63,8 @@ internal sealed class ImportGuard(JournalRouter router, ProjectionsOnImport choi
             if (added.Any(events => events.LacksDeletedEvents && (events.Repaired is null || HasRemoved(clusters, events.Repaired))))
                 Incomplete.Add(name);
             if (choice == ProjectionsOnImport.Deliver || !await HasReadAsync(clusters, cancellationToken).AnyContext()) continue;
-            var received = added.Where(events => events.HasTag(clusters[0].Slot.Tag)).ToList();
+            var tag = clusters[0].Slot.Tag;
+            var received = added.Where(events => events.HasTag(tag) || events.Repaired?.HadTag(tag) == true).ToList();
             if (choice == ProjectionsOnImport.Reject && received.Exists(events => events.Repaired is null)) undecided.Add(name);
             else if (received.Exists(events => choice == ProjectionsOnImport.Stop || !HasRemoved(clusters, events.Repaired!)))
                 Stopped.Add(name);

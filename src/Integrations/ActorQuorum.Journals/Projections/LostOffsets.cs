@@ -14,12 +14,6 @@ namespace ActorQuorum.Journals.Projections;
 internal sealed class LostOffsets(JournalRouter journal)
 {
     /// <summary>
-    /// Whether a lost offset can be rewound: either to the last event that survived the restore (<c>ResumeOffset</c>), or to zero because
-    /// the offset lies before all stored events. Neither applies to an offset of a different journal.
-    /// </summary>
-    public static bool CanResume(UnknownOffsetException loss) => loss.ResumeOffset > 0 || loss.PrecedesAllEvents;
-
-    /// <summary>
     /// Returns the error for the first of the positions whose offset in <paramref name="cluster"/> is lost, or null if none is.
     /// </summary>
     public async Task<UnknownOffsetException?> FindAsync(List<JournalPosition> positions, int cluster, CancellationToken stop)
@@ -34,13 +28,18 @@ internal sealed class LostOffsets(JournalRouter journal)
     /// Rewinds each of a worker's lost offsets in <paramref name="cluster"/>, and stores the result. An offset that cannot be rewound is
     /// left unchanged.
     /// </summary>
-    public async Task RewindAsync(IWorkerOffsets offsets, int cluster, CancellationToken stop)
+    /// <remarks>
+    /// An offset is rewound to the last event that survived the restore. One that lies before all stored events can also belong to a
+    /// journal from which these events were copied, so it is rewound to zero only if <paramref name="isKnownRestore"/> is true.
+    /// </remarks>
+    public async Task RewindAsync(IWorkerOffsets offsets, int cluster, bool isKnownRestore, CancellationToken stop)
     {
         List<JournalPosition> rewound = [];
         foreach (var position in offsets.Positions)
         {
             var loss = await FindAsync(cluster, position.GetOffset(cluster), stop).AnyContext();
-            rewound.Add(loss is not null && CanResume(loss) ? position.With(cluster, loss.ResumeOffset) : position);
+            var canResume = loss is { ResumeOffset: > 0 } || (loss is { PrecedesAllEvents: true } && isKnownRestore);
+            rewound.Add(canResume ? position.With(cluster, loss!.ResumeOffset) : position);
         }
 
         await offsets.TryCommitAsync((_, _) => Task.FromResult(true), rewound, stop).AnyContext();

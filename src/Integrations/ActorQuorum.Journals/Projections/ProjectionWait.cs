@@ -13,6 +13,7 @@ namespace ActorQuorum.Journals.Projections;
 internal sealed class ProjectionWait(JournalRouter router, string name, string persistenceId)
 {
     private readonly KeyName _id = KeyName.Of(persistenceId);
+    private bool _isUnregistered;
 
     /// <exception cref="TimeoutException">The projection has not handled the events in time.</exception>
     public async Task RunAsync(TimeSpan timeout, CancellationToken cancellationToken)
@@ -26,6 +27,7 @@ internal sealed class ProjectionWait(JournalRouter router, string name, string p
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
+            if (_isUnregistered) throw CreateUnknownError();
             throw new TimeoutException(
                 FormattableString.Invariant($"The projection '{name}' has not handled the events of '{persistenceId}' ")
                 + FormattableString.Invariant($"within {timeout.TotalSeconds} s. `aq journal projections` shows its state."));
@@ -56,11 +58,18 @@ internal sealed class ProjectionWait(JournalRouter router, string name, string p
         return true;
     }
 
-    /// <summary>Returns the registration with the newest known positions.</summary>
+    /// <summary>Returns the registration with the newest known positions. A new projection may still be registering.</summary>
     private async Task<ProjectionRegistration> ReadAsync(JournalPart part, CancellationToken stop)
     {
         var stored = await ProjectionRegistration.ReadAsync(part, name, stop).AnyContext();
-        if (stored.Slot.MaxKeptBytes == 0) throw CreateUnknownError();
+        for (var backoff = Backoff.Patient(); stored.Slot.MaxKeptBytes == 0;)
+        {
+            _isUnregistered = true;
+            await Task.Delay(backoff.Next(), Scheduler.Time, stop).AnyContext();
+            stored = await ProjectionRegistration.ReadAsync(part, name, stop).AnyContext();
+        }
+
+        _isUnregistered = false;
         return stored with { Slot = (await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot };
     }
 }

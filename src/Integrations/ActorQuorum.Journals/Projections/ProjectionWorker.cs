@@ -175,7 +175,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         {
             // The query's own offset is lost, but it can be ahead of the stored offsets. Only a lost stored offset needs an operator.
             // Otherwise the worker simply restarts from the stored offsets.
-            if (plan.ContinuesAfterRestore) await _lostOffsets.RewindAsync(offsets, unknown.Cluster, stop).AnyContext();
+            if (plan.ContinuesAfterRestore)
+                await _lostOffsets.RewindAsync(offsets, unknown.Cluster, isKnownRestore: true, stop).AnyContext();
             if (await _lostOffsets.FindAsync(offsets.Positions, unknown.Cluster, stop).AnyContext() is { } loss)
                 throw new QuorumException(QuorumError.Refused, plan.Remedies.UnknownOffsets, loss);
 

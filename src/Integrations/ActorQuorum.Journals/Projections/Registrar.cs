@@ -114,7 +114,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
 
         if (stored.Halt != Halt.Removed)
         {
-            next = AddOptions(next with { Slot = next.Slot with { Positions = handledOffsets } }, folder);
+            next = await AddOptionsAsync(next with { Slot = next.Slot with { Positions = handledOffsets } }, folder, stop).AnyContext();
 
             // The IDs differ after a restore, until an operator has decided how to continue.
             if (folder.Source?.RaftId == folder.RaftId) next = next with { OffsetsIn = folder.RaftId };
@@ -131,9 +131,15 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     }
 
     /// <summary>Adds what the application's code declares. The registered query is this replica's, or not known yet.</summary>
-    private ProjectionRegistration AddOptions(ProjectionRegistration stored, ProjectionFolder folder)
+    private async Task<ProjectionRegistration> AddOptionsAsync(
+        ProjectionRegistration stored, ProjectionFolder folder, CancellationToken stop)
     {
         var handlesErasures = plan.HandleErasureAsync is not null && folder.Claims.TrueForAll(claim => claim.HandlesErasures);
+
+        // An erasure or a repair has relied on a callback that is gone now.
+        if (!handlesErasures && stored.HandlesErasuresSince != 0
+            && await new RetainedEvents(stored.Part, stored.Name).HasNoticesAsync(stop).AnyContext())
+            stored = stored with { Defects = stored.Defects | Defects.MissedErasedEvents };
         var since = stored.HandlesErasuresSince == 0 ? stored.ReadAt : stored.HandlesErasuresSince;
         return stored with
         {
@@ -171,7 +177,8 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         }
 
         // Clearing OrderedIn completes the order.
-        await own.TryReplaceAsync(AddOptions(own with { OrderedIn = 0, OffsetsIn = folder.RaftId }, folder), stop).AnyContext();
+        var done = await AddOptionsAsync(own with { OrderedIn = 0, OffsetsIn = folder.RaftId }, folder, stop).AnyContext();
+        await own.TryReplaceAsync(done, stop).AnyContext();
         await ReadAsync(stop).AnyContext();
     }
 
@@ -182,15 +189,19 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         IWorkerOffsets offsets = plan.Database is null
             ? stored
             : await DatabaseOffsets.ClaimAsync(plan, folder.OffsetPrefix, stored, isAccepted: true, stop).AnyContext();
+
+        // Offsets of several clusters show that the projection has read a sharded journal, whose restored clusters an operator accepts.
+        var isKnownRestore = offsets.Positions.Clusters.Count() > 1;
         for (var next = 0; next < plan.Journal.Current!.Parts.Length; next++)
-            await new LostOffsets(plan.Journal).RewindAsync(offsets, next, stop).AnyContext();
+            await new LostOffsets(plan.Journal).RewindAsync(offsets, next, isKnownRestore, stop).AnyContext();
     }
 
     /// <summary>Records how far the projection had come, and moves the offsets in its database.</summary>
     private async Task PrepareMoveAsync(ProjectionFolder folder, JournalPosition target, CancellationToken stop)
     {
         await new ReplayMark(plan.Store, folder.OffsetPrefix).RaiseAsync(folder.TryReadPositions(), stop).AnyContext();
-        if (plan.Database is not null) await DatabaseOffsets.ReplaceAsync(plan, target, IsStillOrderedAsync, stop).AnyContext();
+        if (plan.Database is not null)
+            await DatabaseOffsets.ReplaceAsync(plan, folder.OffsetPrefix, target, IsStillOrderedAsync, stop).AnyContext();
 
         async Task<bool> IsStillOrderedAsync() => (await folder.ReadAgainAsync(stop).AnyContext()).Source == folder.Source;
     }

@@ -28,14 +28,15 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         + $"{StopAndDecide}.";
 
     public string NoDatabaseOffset =>
-        $"it has handled events, but its database has no offset for it in the table {OffsetTable.Name}. "
+        $"it has handled events for which its database has no offset in the table {OffsetTable.Name}. "
         + $"{StopAndDecide} if it is up to date";
 
     public string DatabaseTooOld =>
         $"its database has returned to an offset after which events were deleted or erased, so it cannot catch up. {StopAndDecide}";
 
     public string UnknownOffsets =>
-        $"a restore has lost events that the projection has handled, or its offsets belong to another journal. {StopAndDecide}";
+        $"a restore has lost events that the projection has handled, or its offsets belong to another journal. {StopAndDecide}. "
+        + "If the events were copied here from another journal, keep it with `--from end` instead";
 
     public string SharedName =>
         "Another journal has used this name, so the read model may contain some of the events already. "
@@ -61,7 +62,8 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         $"Its query has changed, so its read model lacks the events that it passed under another query. After the deploy: {StopAndDecide}.";
 
     private string MissedErasedEvents =>
-        "Events were erased before it had handled them, so its read model may lack them, or keep data of an erased persistence ID. "
+        "Events were erased before it had handled them, or it has missed the notice of an erasure. Its read model may lack events, "
+        + "or keep data of an erased persistence ID. "
         + $"Correct that, and run `{Command} --continue`.";
 
     private string Decide => $"Empty the read model and run `{Command} --rebuild`, or keep it with --continue.";

@@ -21,13 +21,7 @@ internal sealed class ReplayMark(QuorumStore store, string offsetPrefix)
         for (var isStored = !reached.HasProgress; !isStored;)
         {
             var entry = await store.GetAsync(_key, cancellationToken: cancellationToken).AnyContext();
-            var stored = Parse(entry);
-            List<JournalPosition> raised =
-            [
-                .. stored.Restrict(0, reached[0].Slices.First - 1),
-                .. stored.Pair(reached).Select(pair => pair.Own.RaiseTo(pair.Other)),
-                .. stored.Restrict(reached[^1].Slices.Last + 1, SliceRange.Count),
-            ];
+            var raised = Parse(entry).RaiseTo(reached);
             var write = new StoreTransaction().WhenUnchanged(_key, entry?.ModRevision ?? 0).Put(_key, string.Join(' ', raised.Merge()));
             (isStored, _) = await store.CommitAsync(write, cancellationToken).AnyContext();
         }

@@ -75,6 +75,10 @@ internal sealed class RetainedEvents(JournalPart part, string name)
         bool IsHandled(IndexEntry entry) => !stored.Slot.Needs(entry.Id, entry.LastOffset);
     }
 
+    public async Task<bool> HasNoticesAsync(CancellationToken cancellationToken) =>
+        await new StoreReader(part.NonUrgent).FindFirstAsync(GetRange(SlotKeys.NoticeLetter, after: -1, long.MaxValue), cancellationToken)
+            .AnyContext() is not null;
+
     public async Task ReleaseAllAsync(CancellationToken cancellationToken)
     {
         foreach (var letter in s_letters) await ReleaseAsync(letter, long.MaxValue, _ => true, 0, cancellationToken).AnyContext();

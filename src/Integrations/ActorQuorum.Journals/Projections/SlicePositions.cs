@@ -40,6 +40,14 @@ internal static class SlicePositions
             from other in others.Restrict(own.Slices.First, own.Slices.Last)
             select (own with { Slices = other.Slices }, other);
 
+        /// <summary>Raises the offsets of the consecutive slices that <paramref name="reached"/> has.</summary>
+        public List<JournalPosition> RaiseTo(List<JournalPosition> reached) =>
+        [
+            .. positions.Restrict(0, reached[0].Slices.First - 1),
+            .. positions.Pair(reached).Select(pair => pair.Own.RaiseTo(pair.Other)),
+            .. positions.Restrict(reached[^1].Slices.Last + 1, SliceRange.Count),
+        ];
+
         /// <summary>Joins adjacent positions that have the same offsets.</summary>
         public List<JournalPosition> Merge()
         {

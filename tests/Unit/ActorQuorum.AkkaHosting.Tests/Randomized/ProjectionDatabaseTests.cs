@@ -119,11 +119,33 @@ public sealed class ProjectionDatabaseTests : ProjectionFixture, IDisposable
         ShouldBe((loss, decision) == ("delete", "rebuild") ? HealthStatus.Unhealthy : HealthStatus.Healthy);
     });
 
-    [Theory]
-    [InlineData("continue", "2")]
-    [InlineData("rebuild", "12")]
-    public void A_database_without_an_offset_waits_for_a_decision_if_the_projection_has_one(string decision, string state) => Run(() =>
+    [Fact]
+    public void An_offset_of_another_journal_is_not_rewound_to_the_start() => Run(() =>
     {
+        StartWithDatabase();
+        StopHost();
+        _view.Execute($"update {OffsetTable.Name} set offsets = '0-1023:0:1'");
+        WriteToAll(1);
+        StartWithDatabase();
+
+        Decide("continue");
+
+        _view["a"].ShouldBe("");
+        ShouldBe(HealthStatus.Degraded, "--from end");
+    });
+
+    [Theory]
+    [InlineData(false, "continue", "2")]
+    [InlineData(false, "rebuild", "12")]
+    [InlineData(true, "continue", "2")]
+    public void Progress_without_the_database_needs_a_decision(bool isReverted, string decision, string state) => Run(() =>
+    {
+        if (isReverted)
+        {
+            StartWithDatabase(workers: 3);
+            StopHost();
+        }
+
         WriteToAll(1);
         Start(_ => Task.CompletedTask);
         StopHost();

@@ -116,6 +116,31 @@ public sealed class ProjectionImportTests : ProjectionFixture
         static async Task Forget(ErasureNotice notice) => notice.Transaction.Delete("seen");
     });
 
+    [Fact]
+    public void A_callback_that_is_gone_before_its_notice_is_a_defect() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync, set: (options, _) => options.OnErased = _ => Task.CompletedTask);
+        StopHost();
+        Import(BeginRepair("a"));
+
+        Start(AppendAsync);
+
+        ShouldBe(HealthStatus.Unhealthy, "missed the notice");
+    });
+
+    [Theory]
+    [InlineData("red", 1)]
+    [InlineData("green", 0)]
+    public void A_repair_that_changes_a_tag_stops_the_projections_of_the_former_tag(string tag, int stopped) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1, tag: "red"), Record("b", 1, count: 1, tag: "green"));
+        Start(AppendAsync, tag: tag);
+        BeginRepair("a");
+
+        Import([Event("a", 1, "blue")]).Projections.Stopped.Count.ShouldBe(stopped);
+    });
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -156,11 +156,15 @@ public sealed class JournalModelTests : ActorsFixture
         id.DeletedTo = 0;
     }
 
-    private async Task BeginAgainAsync(IdModel id)
+    private async Task BeginAgainAsync(IdModel id, List<string>? states = null)
     {
         var length = Math.Max(1, id.Events.Count + _random.Next(-2, 2));
         await EraseAsync(id);
-        while (id.Events.Count < length) await PersistAsync(id);
+        while (id.Events.Count < length)
+        {
+            states?.Add(id.State);
+            await PersistAsync(id);
+        }
     }
 
     /// <summary>The ID is replaced, or its events are, between two reads of a recovery. That must not mix both states.</summary>
@@ -168,16 +172,19 @@ public sealed class JournalModelTests : ActorsFixture
     {
         if (_random.OneIn(2)) await SaveAsync(id);
         await PersistAsync(id);
-        var before = id.State;
         var reader = Connect();
         await RecoverAsync(new(id.Name), reader);
         var readsLeft = _random.Next(6);
         var change = Task.CompletedTask;
+
+        // A page that an earlier recovery reads ahead can also start the change, so the recovery can see any state in between.
+        List<string> states = [id.State];
         SetHook(_ => readsLeft-- == 0 ? change = ChangeAsync() : Task.CompletedTask);
         try
         {
             var state = await RecoverAsync(new(id.Name), reader);
-            state.ShouldBeOneOf(before, id.State);
+            await change;
+            states.ShouldContain(state);
         }
         catch (QuorumException e) when (readsLeft < 0)
         {
@@ -191,7 +198,8 @@ public sealed class JournalModelTests : ActorsFixture
 
         async Task ChangeAsync()
         {
-            await (_random.OneIn(3) ? PersistAsync(id) : BeginAgainAsync(id));
+            await (_random.OneIn(3) ? PersistAsync(id) : BeginAgainAsync(id, states));
+            states.Add(id.State);
             if (_random.OneIn(2)) return;
             await SaveAsync(id);
             id.DeletedTo = _random.Next(id.DeletedTo, id.Events.Count + 1);

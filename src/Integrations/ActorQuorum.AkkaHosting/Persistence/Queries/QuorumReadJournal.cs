@@ -61,7 +61,7 @@ public sealed class QuorumReadJournal
     /// <param name="cancellationToken">Stops the wait.</param>
     /// <returns>A task that completes when the projection has committed those events, or the notice of the ID's erasure.</returns>
     /// <exception cref="TimeoutException">The projection is stopped, failing or too far behind.</exception>
-    /// <exception cref="QuorumException">The journal has no such projection, or a cluster does not respond.</exception>
+    /// <exception cref="QuorumException">No such projection has registered in time, or a cluster does not respond.</exception>
     public Task WaitForProjectionAsync(
         string projection, string persistenceId, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
