@@ -1,4 +1,5 @@
 using System.Data.Common;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Stores;
 
@@ -70,6 +71,10 @@ internal sealed record ProjectionPlan(
     public long Lease { get; init; }
 
     public Remedies Remedies => new(Name, Journal.Keys.Prefix);
+
+    /// <summary>A rebuild records that deleted events are lacking, because <c>aq</c> does not know the application's options.</summary>
+    public ProjectionRegistration DropAcceptedDefects(ProjectionRegistration stored) =>
+        AcceptsDeletedEvents ? stored with { Defects = stored.Defects & ~Defects.LacksDeletedEvents } : stored;
 }
 
 /// <summary>The arguments of one call of a projection's handler.</summary>

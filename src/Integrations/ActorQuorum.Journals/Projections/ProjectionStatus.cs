@@ -112,7 +112,9 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
 
     /// <summary>Why the read model may be wrong although the projection keeps running, or null.</summary>
     private ProjectionProblem? Defect =>
-        plan.Remedies.FindDefects([.. Registrations]) is { } text ? new(text) { NeedsDecision = true } : null;
+        plan.Remedies.FindDefects([.. Registrations.Select(plan.DropAcceptedDefects)]) is { } text
+            ? new(text) { NeedsDecision = true }
+            : null;
 
     private ProjectionProblem? PendingOrderProblem => HasOrder
         ? new("It gets a new position once all its workers have stopped. If that command was interrupted, run it again.")

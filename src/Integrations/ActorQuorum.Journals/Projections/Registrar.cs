@@ -141,11 +141,10 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
             && await new RetainedEvents(stored.Part, stored.Name).HasNoticesAsync(stop).AnyContext())
             stored = stored with { Defects = stored.Defects | Defects.MissedErasedEvents };
         var since = stored.HandlesErasuresSince == 0 ? stored.ReadAt : stored.HandlesErasuresSince;
-        return stored with
+        return plan.DropAcceptedDefects(stored) with
         {
             Slot = stored.Slot with { Tag = plan.Tag, MaxKeptBytes = plan.MaxKeptBytes }, HasQuery = true,
             Version = Math.Max(stored.Version, plan.Version), HandlesErasuresSince = handlesErasures ? since : 0,
-            Defects = plan.AcceptsDeletedEvents ? stored.Defects & ~Defects.LacksDeletedEvents : stored.Defects,
         };
     }
 
