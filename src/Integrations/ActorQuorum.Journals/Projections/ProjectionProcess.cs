@@ -156,7 +156,11 @@ internal sealed class ProjectionProcess
     private async Task FollowAsync(ProjectionFolder folder, CancellationToken stop)
     {
         await using var control = new LocalCopy(_plan.Store, folder.CoordinationKeys);
-        await foreach (var _ in control.FollowAsync(stop).AnyContext()) _changed.Set();
+        await foreach (var _ in control.FollowAsync(stop).AnyContext())
+        {
+            Status.OnChangeSeen();
+            _changed.Set();
+        }
     }
 
     /// <summary>

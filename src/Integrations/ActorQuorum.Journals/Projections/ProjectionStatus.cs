@@ -23,11 +23,15 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     public const string CatchingUp = "A worker is catching up.";
 
     private static readonly TimeSpan s_maxAge = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_maxUnreadChangeAge = TimeSpan.FromSeconds(2);
 
     private volatile FolderReading? _reading;
     private volatile ProjectionProblem? _failure;
     private string? _logged;
     private bool _wasLate;
+
+    /// <summary>When a watch first showed that the claims have changed since the last read, or zero.</summary>
+    private long _changedAt;
 
     /// <summary>
     /// One registrar for each cluster of the journal. It polls the projection's registration, which is the state that the cluster stores
@@ -126,13 +130,16 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     /// <summary>Reports that this process's information is outdated, or else that some slices have no worker.</summary>
     /// <remarks>
     /// The information is outdated before the first read (a null reading), until every other process has renewed its claim since this one
-    /// joined, and whenever a registrar's last poll is too old. A registrar polls only after the coordination keys were read, so its age
-    /// also covers those keys.
+    /// joined, when a known change of the claims could not be read, and whenever a registrar's last poll is too old. A registrar polls only
+    /// after the coordination keys were read, so its age also covers those keys.
     /// </remarks>
     private ProjectionProblem? StaleStateProblem =>
-        _reading?.Folder.IsConfirmedFor(processId) != true || Registrars.Any(registrar => registrar.Age > s_maxAge)
+        _reading?.Folder.IsConfirmedFor(processId) != true || HasUnreadChange || Registrars.Any(registrar => registrar.Age > s_maxAge)
             ? new("Its state is not known, because a cluster or a replica has not responded.")
             : _reading.UnassignedSince is null ? null : new("Some slices are waiting for a worker.");
+
+    private bool HasUnreadChange =>
+        Volatile.Read(ref _changedAt) is not 0 and var since && Scheduler.Time.GetElapsedTime(since) > s_maxUnreadChangeAge;
 
     private ProjectionProblem? OtherProcessProblem =>
         _reading?.Folder.Claims.Find(claim => claim.Id != processId && claim.Problem.Length > 0) is { } other
@@ -143,8 +150,11 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
         ? new("Another process is starting, or is too old to register and so misses the events that actors delete.")
         : null;
 
+    public void OnChangeSeen() => Interlocked.CompareExchange(ref _changedAt, Scheduler.Time.GetTimestamp(), 0);
+
     public void OnRead(ProjectionFolder folder, int clusters)
     {
+        Volatile.Write(ref _changedAt, 0);
         while (Registrars.Count < clusters) Registrars = [.. Registrars, new(plan, Registrars.Count)];
         var claimed = folder.Claims.SelectMany(claim => claim.Slices).Sum(slices => slices.Last - slices.First + 1);
         var hasUnassignedSlices = claimed < SliceRange.Count && folder.AllProcessesHaveClaims;
