@@ -25,7 +25,7 @@ public sealed class JournalOperatorBugs(ITestOutputHelper output) : KnownBugs(ou
                 "if (SequenceNr > record.Head) return false;", "if (SequenceNr > record.Head) return true;")),
         Bug("erasure does not close the id",
             new Edit(Journals + "PersistenceIds/IdEraser.cs",
-                "foreach (var part in chain) {", "foreach (var part in chain.Take(0)) {")),
+                "foreach (var part in chain) { if (part ==", "foreach (var part in chain.Take(0)) { if (part ==")),
         Bug("recovery lacks a needed snapshot",
             new Edit(Journals + "PersistenceIds/IdRecovery.cs",
                 "record.NeedsSnapshot && _actor.HasRequestedSnapshot", "record.Head < 0 && _actor.HasRequestedSnapshot")),
