@@ -92,7 +92,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     {
         var (id, events) = (KeyName.Of(persistenceId), new EventReader(_reader, keys));
 
-        // What earlier passes of the loop have seen, which reveals a restore (lastSeenOffset), an erasure (life) or a rollback
+        // The state from earlier passes of the loop. A change reveals a restore (lastSeenOffset), an erasure (life) or a rollback
         // (knownRollback and knownHead).
         var lastSeenOffset = 0L;
         (long CreatedAt, long ImportedTo)? life = null;

@@ -36,7 +36,7 @@ internal static class DeletedEvents
         return false;
     }
 
-    /// <summary>Whether an ID's record says that events are deleted. A corrupt record may.</summary>
+    /// <summary>Whether an ID's record says that events are deleted. A corrupt record counts as true.</summary>
     public static bool AreIn(KeyValue? head)
     {
         try

@@ -29,8 +29,8 @@ internal sealed class LostOffsets(JournalRouter journal)
     /// left unchanged.
     /// </summary>
     /// <remarks>
-    /// An offset is rewound to the last event that survived the restore. One that lies before all stored events can also belong to a
-    /// journal from which these events were copied, so it is rewound to zero only if <paramref name="isKnownRestore"/> is true.
+    /// An offset is rewound to the last event that survived the restore. An offset before all stored events can also belong to the
+    /// source of a journal copy, so such an offset is rewound to zero only if <paramref name="isKnownRestore"/> is true.
     /// </remarks>
     public async Task RewindAsync(IWorkerOffsets offsets, int cluster, bool isKnownRestore, CancellationToken stop)
     {

@@ -187,7 +187,7 @@ internal sealed class ProjectionProcess
         var followsRestore = _plan.ContinuesAfterRestore || (_plan.Database is not null && source.RaftId != OffsetSource.RolledBack);
         if (followsRestore && source.RaftId != 0) source = source.MoveTo(folder.RaftId);
 
-        // This process has lived through the start from copies without losing progress. Storing the source tells later processes so.
+        // If this process has lost no progress in a start from copies, store the source again, so that later processes do not stop.
         if (source != folder.Source || (folder.HasStartedFromCopies && !_rollbackGuard.IsPending))
         {
             await TrackAsync(folder.TrySetAsync(source, position: null, stop)).AnyContext();

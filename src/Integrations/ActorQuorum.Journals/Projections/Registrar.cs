@@ -59,7 +59,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
                 stored = await ReadAsync(stop).AnyContext();
             }
 
-            // A replica with another query speaks for nobody.
+            // A replica with another query must not report, because it would overwrite the registered query.
             isReporter &= !stored.HasOtherQueryThan(plan.Tag);
             if (isReporter && stored.HasOrder) await ExecuteOrderAsync(folder, stop).AnyContext();
             else if (isReporter || !stored.Exists)
@@ -87,7 +87,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         var stored = await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext();
         Volatile.Write(ref _readAt, startedAt);
 
-        // A notice changes no index, so the workers' queries would not notice it.
+        // A notice changes no index, so the workers' queries would keep waiting.
         var isCheckDue = plan.Database is not null && Scheduler.Time.GetElapsedTime(_wokenAt) >= DatabaseOffsets.CheckPeriod;
         if (isCheckDue || stored.Counters.Erasures != (Latest?.Counters.Erasures ?? 0))
         {

@@ -28,7 +28,7 @@ internal sealed class LostStateMonitor(ActorSystem system)
     /// <summary>Checks all actors after each restore or rollback that a client notices, until the actor system terminates.</summary>
     /// <param name="store">The client's store.</param>
     /// <param name="mayBeRestored">
-    /// Whether to also check them now, because the client replaces one with other endpoints and cannot know what that one has seen.
+    /// Whether to also check them now, because the endpoints have changed and the new client cannot detect an earlier restore.
     /// </param>
     public void Follow(QuorumStore store, bool mayBeRestored = false)
     {
