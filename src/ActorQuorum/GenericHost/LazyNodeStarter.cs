@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Scheduling;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -22,8 +23,7 @@ internal sealed class LazyNodeStarter(NodeOptions options, QuorumBuilder builder
         var stopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
 
         // Start on the thread pool, so that the application's synchronization context cannot cause a deadlock.
-        return Task.Run(() => QuorumNode.OpenAsync(options, builder, loggers, new(options.Name), stopping), CancellationToken.None)
-            .GetAwaiter().GetResult();
+        return Scheduler.Wait(() => QuorumNode.OpenAsync(options, builder, loggers, new(options.Name), stopping));
     });
 
     public NodeOptions Options => options;

@@ -1,3 +1,4 @@
+using ActorQuorum.Scheduling;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -56,6 +57,6 @@ internal sealed class NodeHostedService(QuorumNode node, QuorumBuilder builder, 
     /// <summary>Supervisors restart a process only if its exit code reports a failure.</summary>
     private void SetExitCode()
     {
-        if (node.Completion.IsFaulted && Environment.ExitCode == 0) Environment.ExitCode = FailureExitCode;
+        if (node.Completion.IsFaulted && Environment.ExitCode == 0 && !Scheduler.IsSimulated) Environment.ExitCode = FailureExitCode;
     }
 }

@@ -30,7 +30,7 @@ public sealed partial class QuorumNode
 
             // Keep running until a new leader is known, because the successor may need this node's vote.
             _ = HandOverAsync(timeout);
-            await DrainWait.ForLeadershipTransfer(this, timeout, TimeProvider.System, cancellationToken)
+            await DrainWait.ForLeadershipTransfer(this, timeout, _services.Time, cancellationToken)
                 .UntilAsync(() => Status is { Leader.IsNone: false } status && status.Leader != status.Self.Id).ConfigureAwait(false);
             if (IsLeader && ReachesQuorum && !cancellationToken.IsCancellationRequested)
                 _services.Logger.LogWarning(
@@ -38,7 +38,7 @@ public sealed partial class QuorumNode
                     _options.Name, timeout.TotalSeconds);
         }
 
-        await new DrainWait(this, DrainTimeout, TimeProvider.System, cancellationToken)
+        await new DrainWait(this, DrainTimeout, _services.Time, cancellationToken)
             .UntilAsync(() => _admission.IsIdle && _instance.Actors.Pending.Count == 0).ConfigureAwait(false);
     }
 }

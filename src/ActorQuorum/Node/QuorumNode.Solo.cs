@@ -5,6 +5,7 @@ using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Requests;
 using ActorQuorum.RoleScripting;
+using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Logging;
@@ -205,6 +206,8 @@ public sealed partial class QuorumNode : ISoloNode
     {
         ProcessorExecution.ThrowIfInHandler();
         cancellationToken.ThrowIfCancellationRequested();
+        if (Scheduler.IsSimulated)
+            throw new NotSupportedException("A simulated application cannot restart its node alone. Test this call with real nodes.");
         if (IsStopping) throw CreateRejection(QuorumError.Stopped, "the node is stopping");
         if (!await _restartGate.WaitAsync(TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false))
             throw CreateRejection(QuorumError.ChangeInProgress, "another solo or reset of this node is in progress; retry later");

@@ -16,6 +16,7 @@ using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.RoleScripting;
+using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Processors;
 using Microsoft.Extensions.Logging;
 
@@ -110,6 +111,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers, OpeningProgress opening, CancellationToken cancellationToken)
     {
         ThrowIfBroadcastElection(options);
+        if (SchedulingContext.Ambient is INodeSimulator simulator) return OpenSimulated(simulator, options, builder, loggers);
         var log = await NodeLoggerFactory.StartAsync(options.Akka, loggers).ConfigureAwait(false);
         try
         {
@@ -120,6 +122,17 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
             await log.DisposeAsync().ConfigureAwait(false);
             throw;
         }
+    }
+
+    /// <summary>Starts a node in the TestKit, without what needs the real machine: scripts, backups, loggers and metrics.</summary>
+    private static QuorumNode OpenSimulated(INodeSimulator simulator, NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers)
+    {
+        var log = new NodeLoggerFactory(loggers, akkaLoggers: null);
+        var roles = RoleScripts.Create(new(), options.Name, options.ClusterName, Scheduler.Time, log.CreateLogger("ActorQuorum.Roles"));
+        var node = new QuorumNode(new(options with { Backup = new() }, log, builder, roles) { Time = Scheduler.Time }, log);
+        node._instance = simulator.StartInstance(node._services, node.NotifyRoleReaders);
+        _ = node.MonitorInstanceAsync(node._instance);
+        return node;
     }
 
     private static async Task<QuorumNode> OpenWithLogAsync(
@@ -191,7 +204,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
     /// <summary>Stops the node, and blocks the thread until it has stopped. Use <see cref="DisposeAsync"/> instead if you can.</summary>
-    public void Dispose() => Task.Run(StopAsync).GetAwaiter().GetResult();
+    public void Dispose() => Scheduler.Wait(StopAsync);
 
     /// <summary>Returns a random number, for example for a cluster id.</summary>
     internal static ulong NewId() => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));

@@ -14,9 +14,11 @@ namespace ActorQuorum.TestKit.Hosting;
 /// </summary>
 internal sealed class SimulatedLoggerFactory(UserProcess process) : ILoggerFactory
 {
-    /// <summary>The logger categories of the ActorQuorum components that catch and log exceptions from the application's code.</summary>
+    /// <summary>The logger categories of the components that catch and log exceptions from the application's code.</summary>
     private static readonly string[] s_supervisorCategories =
-        [typeof(LeaderScope).Namespace!, typeof(QuorumConfigurationProvider).Namespace!];
+        [typeof(LeaderScope).Namespace!, typeof(QuorumConfigurationProvider).Namespace!, "Microsoft.AspNetCore.Diagnostics"];
+
+    private static readonly string[] s_requestCategories = ["Microsoft.AspNetCore.", "System.Net.Http."];
 
     public ILogger CreateLogger(string categoryName) => new Logger(process, categoryName);
 
@@ -30,10 +32,15 @@ internal sealed class SimulatedLoggerFactory(UserProcess process) : ILoggerFacto
 
     private sealed class Logger(UserProcess process, string category) : ILogger
     {
+        /// <summary>The timeline already shows each HTTP request, for which these categories would add several lines.</summary>
+        private readonly LogLevel _minLevel = s_requestCategories.Any(known => category.StartsWith(known, StringComparison.Ordinal))
+            ? LogLevel.Warning
+            : LogLevel.Information;
+
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel is >= LogLevel.Information and not LogLevel.None;
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= _minLevel && logLevel != LogLevel.None;
 
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)

@@ -27,9 +27,10 @@ internal sealed class ThreadPoolStallMonitor : IDisposable
     public ThreadPoolStallMonitor(TimeSpan maxStall, Func<bool> isLeader, Action transferLeadership, ILogger logger)
     {
         var period = maxStall / ProbesPerStall;
-        var probe = new PoolProbe(UrgentTime.Instance);
+        var time = Scheduler.GetUrgent(Scheduler.Time)!;
+        var probe = new PoolProbe(time);
         var wasStalled = false;
-        _timer = UrgentTime.Instance.CreateTimer(_ => Probe(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = time.CreateTimer(_ => Probe(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Probe();
 
         void Warn() => logger.LogWarning(
@@ -39,7 +40,7 @@ internal sealed class ThreadPoolStallMonitor : IDisposable
         void Probe()
         {
             if (isLeader()) probe.QueueItem();
-            else probe = new(UrgentTime.Instance);
+            else probe = new(time);
             var isStalled = probe.LongestWait > maxStall;
             if (isStalled) transferLeadership();
             if (isStalled && !wasStalled) UrgentThreads.Run(Warn);

@@ -20,7 +20,7 @@ namespace ActorQuorum.Node.Instances;
 /// The runtime in which a node's actors run in production, as opposed to the simulator: a private actor system, disk threads, and the
 /// connections to the other members. Both Raft nodes and the nodes of the broadcast election (<c>aq vote</c>) use it.
 /// </summary>
-internal sealed class ProductionEnvironment : IAsyncDisposable
+internal sealed class ProductionEnvironment : IInstanceEnvironment
 {
     private readonly ConcurrentBag<DiskThread> _disks = [];
     private readonly RemotePeers _peers;
@@ -112,7 +112,6 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
         _isOpen = true;
     }
 
-    /// <summary>Stops sending and accepting messages.</summary>
     public void Disconnect()
     {
         if (_isOpen) _peers.Stop();

@@ -25,7 +25,7 @@ internal sealed partial class RaftInstance
         + "If `aq recover` or `aq snapshot restore` replaced the cluster, add the node to the new cluster and start it with --join";
 
     private readonly NodeLifetimeServices _services;
-    private readonly ProductionEnvironment _environment;
+    private readonly IInstanceEnvironment _environment;
     private readonly LiveStorage _storage;
     private readonly StartupAuthGuard _auth;
     private readonly KeyValueStore _store;
@@ -34,7 +34,7 @@ internal sealed partial class RaftInstance
     private Task? _shutdown;
 
     private RaftInstance(
-        NodeLifetimeServices services, ProductionEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
+        NodeLifetimeServices services, IInstanceEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
         StartupAuthGuard auth)
     {
         _requestPool = new(services.Memory);
@@ -145,14 +145,7 @@ internal sealed partial class RaftInstance
                 GetCollectorPauses = GC.GetTotalPauseDuration,
             };
             view = replica.View;
-            view.Origin = services.Origin;
-            view.RemoteAccess = services.RemoteAccess;
-            view.RoleChanged += _ => onRoleChanged();
-            view.RoleChanged += change =>
-                services.Roles.ReportRole(view.RoleAt(change).InCluster(view.MaxMemberCount, options.Election.Timeout));
-
-            // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
-            view.MembersChanged += onRoleChanged;
+            Publish(view, services, onRoleChanged);
             var isLongReplay = storage.Durable.IsLongReplay();
             var actors = new RaftActors(environment.Actors, replica);
             storage.ForgetCommands();
@@ -166,6 +159,15 @@ internal sealed partial class RaftInstance
             storage.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Creates an instance for actors that the simulator has started.</summary>
+    public static RaftInstance Adopt(
+        NodeLifetimeServices services, IInstanceEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
+        Action onRoleChanged)
+    {
+        Publish(actors.View, services, onRoleChanged);
+        return new(services, environment, actors, storage, store, new([]));
     }
 
     /// <summary>Stops reporting this node as the leader, and ends role notifications and watches.</summary>
@@ -188,6 +190,19 @@ internal sealed partial class RaftInstance
         var state = Actors.View.State;
         _store.ReplaceState(new(new(), state.View.Revision, state.View.Revision, state.View.Auth, state.View.Alarms, state.View.Level));
         Actors.View.State = state with { View = _store.View };
+    }
+
+    /// <summary>Connects the status that the actors publish to the node's role readers and role scripts.</summary>
+    private static void Publish(ReplicaView view, NodeLifetimeServices services, Action onRoleChanged)
+    {
+        view.Origin = services.Origin;
+        view.RemoteAccess = services.RemoteAccess;
+        view.RoleChanged += _ => onRoleChanged();
+        view.RoleChanged += change =>
+            services.Roles.ReportRole(view.RoleAt(change).InCluster(view.MaxMemberCount, services.Options.Election.Timeout));
+
+        // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
+        view.MembersChanged += onRoleChanged;
     }
 
     private async Task ShutDownCoreAsync(ShutdownReason reason)

@@ -10,6 +10,8 @@ namespace ActorQuorum.Scheduling;
 /// </summary>
 internal static class Scheduler
 {
+    public static bool IsSimulated => Context is not null;
+
     public static TimeProvider Time => Context?.Time ?? TimeProvider.System;
 
     public static DateTime UtcNow => Context?.Time.GetUtcNow().UtcDateTime ?? DateTime.UtcNow;
@@ -65,6 +67,14 @@ internal static class Scheduler
         var task = Run(work);
         Context?.Block(task);
         return task.GetAwaiter().GetResult();
+    }
+
+    /// <inheritdoc cref="Wait{T}"/>
+    public static void Wait(Func<Task> work)
+    {
+        var task = Run(work);
+        Context?.Block(task);
+        task.GetAwaiter().GetResult();
     }
 
     /// <summary>Blocks until a task completes. Returns false if the timeout elapses first.</summary>

@@ -19,6 +19,12 @@ internal static class UrgentThreads
 
     public static void Run(Action work)
     {
+        if (SchedulingContext.Ambient is { } simulation)
+        {
+            simulation.Post(static work => ((Action)work!)(), work);
+            return;
+        }
+
         lock (s_work)
         {
             s_work.Enqueue(work);

@@ -2,6 +2,12 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.Stores;
 
+/// <summary>Implemented by the TestKit's scheduling context, which observes the calls of a simulated application.</summary>
+internal interface IGatewayObserver
+{
+    IStoreGateway Decorate(IStoreGateway gateway);
+}
+
 /// <summary>
 /// The base class for decorators of an <see cref="IStoreGateway"/>. It forwards every call to the inner gateway, so that a subclass
 /// overrides only the requests that it intercepts.

@@ -96,6 +96,9 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 
     public ulong ClusterId => node.Status.ClusterId;
 
+    public static IStoreGateway Create(IQuorumNode node) =>
+        SchedulingContext.Ambient is IGatewayObserver observer ? observer.Decorate(new NodeGateway(node)) : new NodeGateway(node);
+
     /// <summary>
     /// Reports no response unless the node itself can serve the query without the pool. An application's wrapper around a node cannot, and
     /// is not bypassed, because it expects to see every request.

@@ -23,7 +23,7 @@ public sealed class QuorumLeases
     /// <summary>Initializes a new instance that uses a node in this process.</summary>
     /// <param name="node">The node.</param>
     public QuorumLeases(IQuorumNode node)
-        : this(new NodeGateway(node))
+        : this(NodeGateway.Create(node))
     {
     }
 

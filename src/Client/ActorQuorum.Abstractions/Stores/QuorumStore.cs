@@ -22,7 +22,7 @@ public sealed class QuorumStore
     /// <summary>Initializes a new instance that uses a node in this process.</summary>
     /// <param name="node">The node.</param>
     public QuorumStore(IQuorumNode node)
-        : this(new NodeGateway(node))
+        : this(NodeGateway.Create(node))
     {
     }
 

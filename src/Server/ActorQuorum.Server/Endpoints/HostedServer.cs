@@ -1,4 +1,5 @@
 using ActorQuorum.GenericHost;
+using ActorQuorum.Scheduling;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -13,6 +14,8 @@ internal sealed class HostedServer(LazyNodeStarter start, ILoggerFactory loggers
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
+        // Each simulated node already serves the simulated clients.
+        if (Scheduler.IsSimulated) return;
         _server = await EtcdServer.StartAsync(start.Node, start.Options, loggers, cancellationToken);
         loggers.CreateLogger<EtcdServer>().LogInformation(
             "{Node} is serving clients at {Addresses}", start.Options.Name, string.Join(", ", _server.Addresses));

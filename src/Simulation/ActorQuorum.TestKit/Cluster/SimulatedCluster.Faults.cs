@@ -2,7 +2,8 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-// Process and disk faults that a test can inject into a simulated node: crashes, pauses, failed flushes, and full or lost disks.
+// Process and disk faults that a test can inject into a simulated node: crashes, pauses, failed flushes, and full or lost disks. A node
+// that a program embeds shares that program's process.
 public sealed partial class SimulatedCluster
 {
     /// <summary>Terminates a node's process, like kill -9 or a power failure.</summary>
@@ -13,6 +14,7 @@ public sealed partial class SimulatedCluster
         ArgumentNullException.ThrowIfNull(node);
         RequireInCluster(node);
         TraceFault($"crash {node.Name} {mode}");
+        node.Program?.Current.Crash();
         node.Crash(mode);
         FailDisconnectedRequests();
     }
@@ -32,6 +34,12 @@ public sealed partial class SimulatedCluster
     public void Stop(SimulatedNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
+        if (node.Program is { } program)
+        {
+            Stop(program);
+            return;
+        }
+
         TraceFault($"stop {node.Name}");
         _invariants.Recorder?.FaultInjected("stop", node);
         node.Stop(() =>
@@ -53,7 +61,8 @@ public sealed partial class SimulatedCluster
         RequireInCluster(node);
         if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
         TraceFault($"restart {node.Name}");
-        node.Start();
+        if (node.Program is { } program) Restart(program);
+        else node.Start();
     }
 
     /// <summary>Suspends a node's process. Incoming messages are queued until it resumes.</summary>
@@ -64,6 +73,7 @@ public sealed partial class SimulatedCluster
         ArgumentNullException.ThrowIfNull(node);
         TraceFault($"pause {node.Name} for {duration.TotalMilliseconds:F0} ms");
         node.Pause(duration);
+        node.Program?.Process.Pause(duration);
         _invariants.Recorder?.Paused(node, duration);
     }
 

@@ -88,12 +88,13 @@ public sealed partial class SimulatedCluster
     /// </summary>
     public void Run(Func<ProgramContext, Task> work, double withinSeconds = 60) => TestProgram.Run(work, withinSeconds);
 
-    /// <summary>Disconnects a program from all nodes, until <see cref="Heal"/>.</summary>
+    /// <summary>Disconnects a program, and the node that it embeds, from all other nodes, until <see cref="Heal"/>.</summary>
     /// <param name="program">The program.</param>
     public void Isolate(SimulatedProgram program)
     {
         BeginFault(program, "isolate");
         program.Link.Isolate();
+        if (program.Current.Node is { } node) Isolate(node);
     }
 
     /// <summary>

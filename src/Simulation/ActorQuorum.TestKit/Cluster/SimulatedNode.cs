@@ -56,14 +56,7 @@ public sealed partial class SimulatedNode
         Number = number;
         _simulation = simulation;
         _network = network;
-        _options = options with
-        {
-            Log = options.Log with
-            {
-                CacheSizeBytes = options.Log.CacheSizeBytes ?? DefaultCacheBytes,
-                IndexMemoryBytes = options.Log.IndexMemoryBytes ?? DefaultIndexMemoryBytes,
-            },
-        };
+        _options = WithFixedMemory(options);
         _invariants = invariants;
         _logger = logger;
         Machine = new(simulation);
@@ -257,9 +250,18 @@ public sealed partial class SimulatedNode
         }
     }
 
-    private void StartProcess()
+    private static NodeOptions WithFixedMemory(NodeOptions options) => options with
     {
-        var process = new SimulatedProcess(_simulation, Number, Machine.RestartClock(), () => MaxTurnDelay);
+        Log = options.Log with
+        {
+            CacheSizeBytes = options.Log.CacheSizeBytes ?? DefaultCacheBytes,
+            IndexMemoryBytes = options.Log.IndexMemoryBytes ?? DefaultIndexMemoryBytes,
+        },
+    };
+
+    private void StartProcess(SimulatedProcess? application = null)
+    {
+        var process = new SimulatedProcess(_simulation, Number, Machine.RestartClock(), () => MaxTurnDelay) { Host = application };
         var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger, ProcessorFailed))
         {
             Limits =

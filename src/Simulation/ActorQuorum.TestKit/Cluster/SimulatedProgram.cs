@@ -44,6 +44,8 @@ public sealed partial class SimulatedProgram
     /// <summary>Whether the main function has returned since the last start.</summary>
     public bool IsCompleted => _process.IsCompleted;
 
+    internal bool HasRestarted { get; private set; }
+
     internal ClientLink Link { get; }
 
     internal SimulatedProcess Process => _process.Process;
@@ -73,6 +75,7 @@ public sealed partial class SimulatedProgram
     [MemberNotNull(nameof(_process), nameof(_context))]
     internal void Start()
     {
+        HasRestarted = _process is not null;
         _process = new(_host, Name, Link);
         _context = new(_process);
         _process.Start(() => _ = RunMainAsync());

@@ -30,6 +30,8 @@ internal sealed class PoolGuest
     private static PoolGuest? s_running;
 
     private readonly long _id;
+    private readonly Action? _onArrived;
+    private readonly TaskCompletionSource _arrived = new();
 
     /// <summary>Completes with the argument of <see cref="Run"/>, or with null if the guest was dismissed.</summary>
     private readonly TaskCompletionSource<Func<IDisposable>?> _permissionToRun = new();
@@ -45,11 +47,18 @@ internal sealed class PoolGuest
         new TaskCompletionSource().Task.Wait();
     };
 
-    private PoolGuest(long id) => _id = id;
-
-    public static PoolGuest Expect(long id)
+    private PoolGuest(long id, Action? onArrived)
     {
-        var guest = new PoolGuest(id);
+        _id = id;
+        _onArrived = onArrived;
+    }
+
+    /// <summary>Holds up the pool thread that is going to run the work item or timer with this hash code.</summary>
+    /// <param name="id">The hash code.</param>
+    /// <param name="onArrived">Runs on that thread before it waits.</param>
+    public static PoolGuest Expect(long id, Action? onArrived = null)
+    {
+        var guest = new PoolGuest(id, onArrived);
         lock (s_expected) s_expected.Add(guest);
         return guest;
     }
@@ -66,6 +75,9 @@ internal sealed class PoolGuest
             if (guest is null) return;
             s_expected.Remove(guest);
         }
+
+        guest._onArrived?.Invoke();
+        guest._arrived.SetResult();
 
         // Block on a task, because the pool quickly adds threads when its own threads are waiting for tasks.
         if (guest._permissionToRun.Task.Result is not { } enter) return;
@@ -91,6 +103,9 @@ internal sealed class PoolGuest
         guest._ended.SetResult(error);
     }
 
+    /// <summary>Returns whether a pool thread has arrived with the work item within the timeout.</summary>
+    public bool WaitForThread(TimeSpan timeout) => _arrived.Task.Wait(timeout);
+
     /// <summary>Lets the work item run, waits for it, and returns its exception, if any.</summary>
     /// <param name="enter">Called on the pool thread to install the application's thread-local state, until its result is disposed.</param>
     public Exception? Run(Func<IDisposable> enter)
@@ -101,7 +116,7 @@ internal sealed class PoolGuest
             : new TimeoutException($"its thread pool work has not finished within 5 real minutes, on .NET {Environment.Version}");
     }
 
-    /// <summary>Discards this guest, because its work item went to the local queue after all.</summary>
+    /// <summary>Discards this guest, because its work item will not reach a pool thread after all.</summary>
     public void Dismiss()
     {
         lock (s_expected) s_expected.Remove(this);

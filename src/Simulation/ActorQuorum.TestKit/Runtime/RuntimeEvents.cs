@@ -91,7 +91,9 @@ internal sealed class RuntimeEvents : EventListener
     {
         if (Observer is not { } observer)
         {
-            if (eventData is { EventName: "ThreadPoolDequeueWork", Payload: [long dequeued] }) PoolGuest.OnDequeued(dequeued);
+            // The second event is raised just before a timer's callback.
+            if (eventData is { EventName: "ThreadPoolDequeueWork" or "ThreadTransferReceive", Payload: [long dequeued, ..] })
+                PoolGuest.OnDequeued(dequeued);
             return;
         }
 
@@ -99,7 +101,7 @@ internal sealed class RuntimeEvents : EventListener
 
         // .NET raises this event when a timer is started.
         else if (eventData is { EventName: "ThreadTransferSend", Payload: [long id, ..] })
-            observer.OnTimer(new(id, DueTimeMs: GetNumber(eventData, "intInfo1")));
+            observer.OnTimer(new(id, DueTimeMs: GetNumber(eventData, "intInfo1"), PeriodMs: Math.Max(0, GetNumber(eventData, "intInfo2"))));
         else if (Classify(eventData) is { } escape) observer.OnEscape(escape);
     }
 

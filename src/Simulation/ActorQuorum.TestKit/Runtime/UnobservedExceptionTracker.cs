@@ -69,6 +69,7 @@ internal sealed class UnobservedExceptionTracker
     /// </summary>
     public static bool IsAllowed(Exception error, Func<Exception, bool>? tolerates) =>
         error is QuorumException { Error: not (QuorumError.TooLarge or QuorumError.UnknownProcessor) } or OperationCanceledException
+            or SimulatedConnectionException
         || tolerates?.Invoke(error) == true || (error.InnerException is { } cause && IsAllowed(cause, tolerates));
 
     public static string Describe(ThrownException unobserved) => FormattableString.Invariant(

@@ -36,7 +36,7 @@ internal sealed class FaultInjector
 
     public bool HaveAllFaultsEnded => _faultedTargets.Count == 0;
 
-    public TimeSpan LongestFault => _options.GetLongestFault(RequestTimeout);
+    private TimeSpan LongestFault => _options.GetLongestFault(RequestTimeout);
 
     private TimeSpan RequestTimeout => _cluster.UserHost.RequestTimeout;
 
@@ -54,13 +54,19 @@ internal sealed class FaultInjector
 
         // Node faults hit the node that the program last used. A third hit a random node instead, unless the fault must isolate the program
         // together with its own node.
-        var node = program.Link.LastNode ?? _cluster.Leader ?? _cluster.Nodes[0];
+        var node = program.Current.Node ?? program.Link.LastNode ?? _cluster.Leader ?? _cluster.Nodes[0];
         if (fault.Effect != FaultEffect.DisconnectWithNode && random.Below(3) == 0)
             node = _cluster.Nodes[(int)random.Below(_cluster.Nodes.Count)];
 
         var link = program.Link;
         return fault.Effect switch
         {
+            FaultEffect.CrashNode when node.Program is { } owner => _options.Faults.HasFlag(SearchFaults.ProgramCrashes) && owner.IsRunning
+                && Begin(owner, "loses power", duration, () =>
+                {
+                    _cluster.Crash(node);
+                    Restart(owner, owner.Current, duration);
+                }),
             FaultEffect.CrashNode => node is { IsRunning: true, IsDurable: true }
                 && Begin(node, "loses power", duration, () => _actions.TakeDown(node, CrashMode.LoseUnsynced, duration)),
             FaultEffect.PauseNode => node.IsRunning && Begin(node, "is paused", duration, () => _cluster.Pause(node, duration)),
@@ -68,11 +74,23 @@ internal sealed class FaultInjector
                 node, "is cut off from the other nodes", duration, [node.Name], [.. NodeNames.Except([node.Name])]),
             FaultEffect.DisconnectWithNode => Partition(
                 node, $"and {program} are cut off from all others", duration,
-                [node.Name, program.Name], [.. _cluster.Names.Except([node.Name, program.Name])]),
+                [node.Name, program.Name], [.. NodeNames.Concat(ClientNames).Except([node.Name, program.Name])]),
             FaultEffect.Outage => _cluster.Nodes.Count > 1 && Partition(
                 node, "and all other nodes are cut off from each other", duration, [.. NodeNames.Select(name => new[] { name })]),
             _ when !program.IsRunning => false,
             FaultEffect.Pause => Begin(program, "is paused", duration, () => _cluster.Pause(program, duration)),
+            FaultEffect.Takeover => BeginTakeover(program, random),
+            FaultEffect.LateWrite => BeginLateWrite(program, random),
+
+            // A program with an embedded node reaches the cluster only through that node's connections to its peers.
+            FaultEffect.Disconnect or FaultEffect.DropRequests when program.Current.Node is { } own => Partition(
+                own, $"in {program} is cut off from the other nodes", duration, [own.Name], [.. NodeNames.Except([own.Name])]),
+            FaultEffect.DropResponses or FaultEffect.DropAllResponses when program.Current.Node is { } own => BeginNetworkFault(
+                own, $"in {program} receives nothing from the other nodes", duration, () =>
+                {
+                    foreach (var other in _cluster.Nodes.Where(other => other != own)) _cluster.CutOneWay(other, own);
+                    link.DropsResponsesUntil = end;
+                }),
             FaultEffect.Disconnect => Begin(program, "is cut off", duration, () => link.CutUntil = end),
             FaultEffect.DropAllResponses => Begin(program, "receives no responses", duration, () => link.InboundCutUntil = end),
             FaultEffect.DropResponses =>
@@ -86,6 +104,42 @@ internal sealed class FaultInjector
     public void Restart(SimulatedProgram program) => Restart(program, program.Current, s_restartDelay);
 
     private IEnumerable<string> NodeNames => _cluster.Nodes.Select(node => node.Name);
+
+    /// <summary>The programs that use the cluster. Those that only send HTTP requests reach both sides of a partition.</summary>
+    private IEnumerable<string> ClientNames => _cluster.Programs
+        .Where(program => program.Link.LastNode is not null || program.Current.Node is not null)
+        .Select(program => program.Name);
+
+    private bool BeginTakeover(SimulatedProgram program, SplitMix64 random)
+    {
+        if (program.Current.Calls.Leases.TakeoverTime is not { } takeover) return false;
+        var duration = ChooseTimeUntilSuccessorHasWorked(takeover, random);
+        return Begin(program, "is paused", duration, () => _cluster.Pause(program, duration));
+    }
+
+    private bool BeginLateWrite(SimulatedProgram program, SplitMix64 random)
+    {
+        if (program.Current.Calls is not { Leases.Ttl: { } ttl, NextWrite: { } write } || _faultedTargets.Contains(program)) return false;
+        var late = new DelayedWrite(_cluster, program.Name, write);
+        var duration = ChooseTimeUntilSuccessorHasWorked(ttl, random);
+        return Begin(program, $"is killed, and the network delays its {late}", duration, () =>
+        {
+            _cluster.Crash(program);
+            Restart(program, program.Current, s_restartDelay);
+            _cluster.Simulation.After(duration, late.Deliver);
+        }, occupied: late);
+    }
+
+    /// <summary>
+    /// Most stale writes come after the successor has finished, so that nothing repairs their effect. The others come in the middle of its
+    /// work.
+    /// </summary>
+    private TimeSpan ChooseTimeUntilSuccessorHasWorked(TimeSpan takeover, SplitMix64 random)
+    {
+        var longest = LongestFault;
+        var work = random.Below(4) == 0 ? random.Between(TimeSpan.Zero, longest / 8) : random.Between(longest / 4, longest);
+        return _options.LimitFault(takeover + work);
+    }
 
     private TimeSpan ChooseDuration(PlannedFault fault, SplitMix64 random)
     {
@@ -132,7 +186,10 @@ internal sealed class FaultInjector
     }
 
     private bool Partition(SimulatedNode node, string text, TimeSpan duration, params string[][] sides) =>
-        Begin(node, text, duration, () => _actions.BeginNetworkFault(() => _cluster.Partition(sides), duration), occupied: this);
+        BeginNetworkFault(node, text, duration, () => _cluster.Partition(sides));
+
+    private bool BeginNetworkFault(SimulatedNode node, string text, TimeSpan duration, Action begin) =>
+        Begin(node, text, duration, () => _actions.BeginNetworkFault(begin, duration), occupied: this);
 
     /// <summary>
     /// Runs <paramref name="begin"/> and records the fault in the timeline. Returns false if <paramref name="occupied"/>, which defaults to

@@ -40,8 +40,18 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         DropResponses, Kill, Pause, Outage, Kill, DropAllResponses, Pause,
     ];
 
-    private readonly FaultEffect?[] _cycle = [.. s_cycle.Where(effect => effect is null || allowed.HasFlag(effect.Value.GetKind()))];
-    private readonly FaultEffect[] _effects = [.. Enum.GetValues<FaultEffect>().Where(effect => allowed.HasFlag(effect.GetKind()))];
+    /// <summary>The cycle for applications that write while they hold a lock, a lease or a leadership, and so need a fence.</summary>
+    private static readonly FaultEffect?[] s_cycleForHolders =
+    [
+        DropResponses, Kill, Pause, Disconnect, Takeover, LateWrite, DisconnectWithNode, DropRequests, Stop, null,
+        DropResponses, Kill, Takeover, Outage, LateWrite, Takeover, DropAllResponses, Pause,
+    ];
+
+    private readonly FaultEffect?[] _cycle = ChooseCycle(allowed, baseline);
+
+    /// <summary>The effects that can begin at any moment.</summary>
+    private readonly FaultEffect[] _effects =
+        [.. Enum.GetValues<FaultEffect>().Where(effect => allowed.HasFlag(effect.GetKind()) && !effect.NeedsHolder())];
     private readonly HashSet<CallSite> _baselineSites = [.. baseline.Select(calls => calls.Site)];
 
     public bool IsInBaseline(CallSite site) => _baselineSites.Contains(site);
@@ -81,6 +91,14 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         return _effects.Select(effect => new PlannedFault(effect, random.Next()) { Time = time }).OrderBy(fault => fault.Seed);
     }
 
+    private static FaultEffect?[] ChooseCycle(SearchFaults allowed, IReadOnlyList<SiteCalls> baseline)
+    {
+        var cycle = HasTargets(Takeover) ? s_cycleForHolders : s_cycle;
+        return [.. cycle.Where(next => next is not { } effect || (allowed.HasFlag(effect.GetKind()) && HasTargets(effect)))];
+
+        bool HasTargets(FaultEffect effect) => !effect.NeedsHolder() || new FaultTargets(effect, baseline).PerPass > 0;
+    }
+
     /// <summary>
     /// Chooses which of a site's calls triggers the fault. It prefers early calls, which leave time for more faults, and the last call,
     /// because no later call can repair the state that it leaves behind.
@@ -107,8 +125,8 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         var perSeed = Math.Min((targets.PerPass + defaultSeedsPerEffect - 1) / defaultSeedsPerEffect, MaxTargetsPerSeed);
 
         // Two thirds of the seeds that pause or disconnect a program keep their faults from overlapping, so that another replica can take
-        // over.
-        var isExclusive = effect is Pause or Disconnect or DisconnectWithNode && random.Below(3) > 0;
+        // over. A takeover always needs that replica.
+        var isExclusive = effect == Takeover || (effect is Pause or Disconnect or DisconnectWithNode && random.Below(3) > 0);
         List<PlannedFault> plan = [];
         for (var index = occurrence * perSeed; index < (occurrence + 1) * perSeed; index++)
         {
@@ -140,7 +158,7 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
     private List<PlannedFault> PlanStorm(int occurrence, SplitMix64 random)
     {
         List<PlannedFault> plan = [];
-        var sites = baseline.Where(calls => calls.Started > 0)
+        var sites = baseline.Where(calls => calls.Started > 0 && calls.Site.Kind != CallKind.Wait)
             .OrderBy(calls => (calls.Site.Kind != CallKind.Lease, FaultTargets.IsApplicationWork(calls))).ToList();
         while (plan.Count < FaultsPerStorm)
         {

@@ -143,10 +143,11 @@ public static class FaultSearch
         if (search.Statics.Changed is { Count: > 0 } fields)
             title += $" (all programs and seeds share the static {string.Join(", ", fields.Take(MaxNamedFields))}, which may be the cause)";
         var fileName = string.Concat(name.Where(next => char.IsAsciiLetterOrDigit(next) || next is '_' or '-').Take(MaxNameLength));
-        var page = TimelinePage.Render($"{name}: {title}", description, outcome.Names, outcome.Timeline);
+        var keys = outcome.Keys is null ? "" : $"\n{outcome.Keys}";
+        var page = TimelinePage.Render($"{name}: {title}", description + keys, outcome.Names, outcome.Timeline);
         var text = $"""
             {title}: {description}
-            {TimelineText.Render(outcome.Timeline)}
+            {TimelineText.Render(outcome.Timeline)}{keys}
             timeline: {Save(search.Options.ReportDirectory, $"{fileName}-seed-{outcome.Seed}.html", page)}
             to replay it: set the environment variable {SeedsEnvironmentVariable}={outcome.Seed}
             """;

@@ -35,6 +35,7 @@ internal sealed class FaultTargets
             foreach (var moment in Enum.GetValues<CallMoment>())
             {
                 var target = new FaultTarget(calls.Site, moment, moment == Before ? calls.Started : calls.Succeeded);
+                if (effect.NeedsHolder()) target = target with { Count = calls.StartedByHolder };
                 if (target.Count == 0) continue;
                 var isPrimary = IsPrimary(effect, calls.Site.Kind, moment);
                 if (isPrimary && IsApplicationWork(calls)) _primary.Add(target);
@@ -65,18 +66,20 @@ internal sealed class FaultTargets
 
     /// <summary>Whether this fault at this moment of a call often reveals a bug. The comment on each line names that bug.</summary>
     private static bool IsPrimary(FaultEffect effect, CallKind kind, CallMoment moment) => (effect, kind, moment) is
-        (DropResponses or DropAllResponses, Write, Before) // a retry that is not idempotent
+        (DropResponses or DropAllResponses, Write or Http, Before) // a retry that is not idempotent
         or (DropRequests, Write or Read, Before) // an error that is ignored, or that ends a loop
         or (Kill, Write, Before or After) or (Stop, Write, After) // two steps that are not atomic
         or (Pause, Write, Before) or (Pause, Read or SerializableRead or CallKind.Lock, After) // a decision from outdated facts
         or (Disconnect, CallKind.Lock, After) or (Disconnect, Write, Before) // work that continues without its lock
         or (DisconnectWithNode, SerializableRead or Watch, After) // outdated data that is taken for current
-        or (Outage, not Lease, Before);
+        or (Takeover, Write or Wait or Http, Before) or (LateWrite, Write, Before) // a write without a fence
+        or (Outage, not (Lease or Wait), Before);
 
     private static bool IsSecondary(FaultEffect effect, CallKind kind, CallMoment moment) => (effect, kind, moment) is
         (DropAllResponses, CallKind.Lock, Before)
-        or (DropRequests, _, Before)
+        or (DropRequests, not Wait, Before)
         or (Kill or Stop or Pause, not Lease, Later)
+        or (Takeover, Read, Before)
         or (Kill or Stop, Read or SerializableRead, After)
         or (Disconnect, Read or SerializableRead or Watch, Before)
         or (DisconnectWithNode, Read or Write or CallKind.Lock, After);

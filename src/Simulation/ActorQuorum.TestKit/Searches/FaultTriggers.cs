@@ -103,6 +103,8 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         _counts[(site, hasSucceeded)] = earlierCalls + 1;
         if (hasSucceeded) calls.Succeeded = Math.Max(calls.Succeeded, earlierCalls + 1);
         else calls.Started = Math.Max(calls.Started, earlierCalls + 1);
+        var isHolder = !hasSucceeded && program.Current.Calls.Leases.TakeoverTime is not null;
+        var earlierCallsOfHolders = isHolder ? calls.StartedByHolder++ : -1;
 
         // Earlier faults delay the application, so a site may never reach the planned call number. Once a fault has occurred and half of
         // the period has passed, any call at the site therefore triggers its pending fault.
@@ -111,8 +113,9 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         // A fault is due if the moment matches (before the call, or after its success), enough calls have been skipped, and the site
         // matches. A fault without a site matches any site that the baseline run (the run without faults) did not reach.
         var due = _pending.Find(fault => (fault.Moment != CallMoment.Before) == hasSucceeded
-            && (earlierCalls >= fault.SkippedCalls || isOverdue)
-            && (fault.Site is null ? search.Planner?.IsInBaseline(site) == false : fault.Site == site));
+            && (isHolder || !fault.Effect.NeedsHolder())
+            && ((fault.Effect.NeedsHolder() ? earlierCallsOfHolders : earlierCalls) >= fault.SkippedCalls || isOverdue)
+            && (fault.Site is null ? site.Kind != CallKind.Wait && search.Planner?.IsInBaseline(site) == false : fault.Site == site));
         if (due is not null) Trigger(due, program, site);
     }
 

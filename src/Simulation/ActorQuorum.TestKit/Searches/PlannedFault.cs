@@ -19,6 +19,12 @@ internal enum FaultEffect
     Kill,
     Stop,
     Pause,
+
+    /// <summary>The holder of a lock, a lease or a leadership is paused until a successor has had time to work.</summary>
+    Takeover,
+
+    /// <summary>The holder of a lock or a lease is killed, and the write that it has just sent arrives after a successor's work.</summary>
+    LateWrite,
     Disconnect,
 
     /// <summary>The program reaches only its node, which is cut off from the others and so becomes stale.</summary>
@@ -76,11 +82,13 @@ internal static class FaultEffects
     public static SearchFaults GetKind(this FaultEffect effect) => effect switch
     {
         FaultEffect.DropResponses or FaultEffect.DropAllResponses => SearchFaults.LostAnswers,
-        FaultEffect.Kill or FaultEffect.Stop => SearchFaults.ProgramCrashes,
-        FaultEffect.Pause or FaultEffect.PauseNode => SearchFaults.Pauses,
+        FaultEffect.Kill or FaultEffect.Stop or FaultEffect.LateWrite => SearchFaults.ProgramCrashes,
+        FaultEffect.Pause or FaultEffect.PauseNode or FaultEffect.Takeover => SearchFaults.Pauses,
         FaultEffect.CrashNode => SearchFaults.NodeCrashes,
         _ => SearchFaults.Partitions,
     };
+
+    public static bool NeedsHolder(this FaultEffect effect) => effect is FaultEffect.Takeover or FaultEffect.LateWrite;
 
     public static bool AffectsNodes(this FaultEffect effect) => effect is FaultEffect.DisconnectWithNode or FaultEffect.Outage
         or FaultEffect.DisconnectNode or FaultEffect.PauseNode or FaultEffect.CrashNode;

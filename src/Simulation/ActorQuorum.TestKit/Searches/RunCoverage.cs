@@ -14,6 +14,9 @@ internal sealed class SiteCalls(CallSite site)
 
     public int Succeeded { get; set; }
 
+    /// <summary>The calls that a program started while it held a lock, a lease or a leadership.</summary>
+    public int StartedByHolder { get; set; }
+
     public bool IsHit { get; set; }
 }
 

@@ -62,7 +62,8 @@ public sealed record SearchOptions
     /// The maximum duration of a fault. Keep it at least twice as long as lock TTLs and request timeouts. The default is 25 seconds.
     /// </summary>
     /// <remarks>
-    /// If you leave it unset and a client has a long request timeout, the maximum grows to 1.5 times that timeout, up to five minutes.
+    /// If you leave it unset, it grows to 1.5 times a long request timeout, and a fault that takes a lock away lasts for the lock's TTL
+    /// in addition. Neither exceeds five minutes.
     /// </remarks>
     public TimeSpan MaxFault
     {
@@ -96,6 +97,9 @@ public sealed record SearchOptions
 
     internal TimeSpan GetLongestFault(TimeSpan requestTimeout) => _maxFault
         ?? TimeSpan.FromSeconds(Math.Clamp(1.5 * requestTimeout.TotalSeconds, MaxFault.TotalSeconds, s_maxExtendedFault.TotalSeconds));
+
+    /// <summary>Limits a fault that must outlast a lease.</summary>
+    internal TimeSpan LimitFault(TimeSpan duration) => new(Math.Min(duration.Ticks, (_maxFault ?? s_maxExtendedFault).Ticks));
 
     internal string? FindProblem()
     {

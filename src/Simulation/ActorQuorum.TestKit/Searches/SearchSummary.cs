@@ -78,7 +78,8 @@ public sealed class SearchSummary
         Seeds++;
         if (coverage.Faults.Count == 0) SeedsWithoutFault++;
         foreach (var kind in coverage.Faults.Select(fault => fault.Effect.GetKind())) _faults[kind] = _faults.GetValueOrDefault(kind) + 1;
-        foreach (var calls in coverage.Sites.Where(calls => calls.Site.IsForApplication || calls.Site.Kind != CallKind.Lease))
+        foreach (var calls in coverage.Sites.Where(calls => calls.Site is { Kind: not (CallKind.Lease or CallKind.Wait) }
+                     or { Kind: CallKind.Lease, IsForApplication: true }))
             _isHit[calls.Site] = calls.IsHit || _isHit.GetValueOrDefault(calls.Site);
         UnknownOutcomes += coverage.UnknownOutcomes;
         _loggedErrors.UnionWith(coverage.LoggedErrors);

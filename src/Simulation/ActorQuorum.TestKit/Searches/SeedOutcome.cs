@@ -32,6 +32,9 @@ internal sealed record SeedOutcome(
     /// <inheritdoc cref="Statics.StaticStateMonitor.SharedMutex"/>
     public string? SharedMutex { get; init; }
 
+    /// <summary>The keys at the end of a run whose test has failed.</summary>
+    public string? Keys { get; init; }
+
     /// <summary>A hash of the store's contents at the end of a successful run.</summary>
     public string? StoreDigest { get; init; }
 
@@ -111,14 +114,16 @@ internal sealed record SeedOutcome(
             failure = new(UserSite.Explain(error), error);
         }
 
-        SeededTest.DisposeResources(cluster);
         var timeline = cluster.Simulation.Timeline;
         timeline.IsMuted = false;
         timeline.Note(cluster.Now, TimelineEntryKind.Note, "test", "ends");
         var outcome = new SeedOutcome(seed, [.. cluster.Names], timeline, faults.Coverage, host.Exceptions)
         {
-            Failure = failure, StoreDigest = failure is null ? cluster.Leader?.Digest : null, SharedMutex = search.Statics.SharedMutex,
+            Failure = failure, SharedMutex = search.Statics.SharedMutex,
+            StoreDigest = failure is null ? cluster.Leader?.Digest : null, Keys = failure is null ? null : SeededTest.DescribeKeys(cluster),
         };
+        timeline.IsClosed = true;
+        SeededTest.DisposeResources(cluster);
         return (outcome, new(cluster));
     }
 

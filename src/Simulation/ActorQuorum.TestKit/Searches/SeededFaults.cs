@@ -47,7 +47,7 @@ public sealed class SeededFaults
         _cluster.Simulation.After(_options.Duration * FallbackFraction, EnsureFault);
         _cluster.RunFor(_options.Duration);
         var wasIdle = !_triggers.HasSeenCalls;
-        var seconds = (_injector.LongestFault + _options.Timeout).TotalSeconds;
+        var seconds = (_options.LimitFault(TimeSpan.MaxValue) + _options.Timeout).TotalSeconds;
         _cluster.RunUntil(() => _injector.HaveAllFaultsEnded, "each stopped program has ended, and started again", seconds);
         _cluster.Simulation.Timeline.Note(_cluster.Now, TimelineEntryKind.Note, "test", "the faults are over");
         _cluster.RunUntil(

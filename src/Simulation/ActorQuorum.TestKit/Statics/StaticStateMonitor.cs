@@ -1,3 +1,4 @@
+using System.Reflection;
 using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Statics;
@@ -35,9 +36,11 @@ internal sealed class StaticStateMonitor
     public void Include(Delegate code)
     {
         var captured = code.Target is { } closure ? ObjectFields.Read(closure).OfType<Delegate>() : [];
-        var found = captured.Prepend(code).SelectMany(function => _scan.FindStaticFields(function.Method));
-        _fields.AddRange(found.Take(MaxFields - _fields.Count).Select(field => new StaticField(field)));
+        foreach (var function in captured.Prepend(code)) Include(function.Method);
     }
+
+    public void Include(MethodInfo method) =>
+        _fields.AddRange(_scan.FindStaticFields(method).Take(MaxFields - _fields.Count).Select(field => new StaticField(field)));
 
     public void BeginRun()
     {

@@ -15,8 +15,11 @@ namespace ActorQuorum.TestKit.Timelines;
 /// <param name="Text">The description.</param>
 internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, string Text)
 {
-    private const int MaxBytes = 60;
+    private const int MaxBytes = 200;
     private const int MaxItems = 4;
+
+    /// <summary>The lease to which the request attaches a key, or 0.</summary>
+    public long Lease { get; private init; }
 
     public static CallText Parse(ReadOnlyMemory<byte> command)
     {
@@ -31,7 +34,11 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
         };
         var key = operation.RequestPut?.Key ?? operation.RequestRange?.Key ?? operation.RequestDeleteRange?.Key
             ?? operation.RequestTxn?.Compare.FirstOrDefault()?.Key ?? ByteString.Empty;
-        return new(kind, key.Memory, Describe(operation) ?? (kind == CommandKind.Process ? $"enqueue {Quote(request)}" : $"{kind}"));
+        return new(kind, key.Memory, Describe(operation) ?? (kind == CommandKind.Process ? $"enqueue {Quote(request)}" : $"{kind}"))
+        {
+            Lease = operation.RequestPut?.Lease
+                ?? operation.RequestTxn?.Success.FirstOrDefault(next => next.RequestPut is { Lease: not 0 })?.RequestPut.Lease ?? 0,
+        };
     }
 
     public static string Describe(StoreChanges changes) =>
@@ -66,11 +73,11 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
         ? "nothing"
         : string.Join(", ", items.Take(MaxItems).Select(describe)) + (items.Count > MaxItems ? $" and {items.Count - MaxItems} more" : "");
 
-    private static string Quote(ReadOnlyMemory<byte> bytes)
+    public static string Quote(ReadOnlyMemory<byte> bytes, int maxBytes = MaxBytes)
     {
-        var text = Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, MaxBytes)]);
+        var text = Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, maxBytes)]);
         var printable = string.Concat(text.Select(next => char.IsControl(next) || next == '\uFFFD' ? '·' : next));
-        return bytes.Length > MaxBytes ? $"'{printable}…'" : $"'{printable}'";
+        return bytes.Length > maxBytes ? $"'{printable}…'" : $"'{printable}'";
     }
 
     private string Describe(RangeResponse found) => found.Kvs is [var only] && only.Key.Span.SequenceEqual(Key.Span)

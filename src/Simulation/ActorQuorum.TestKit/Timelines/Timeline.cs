@@ -38,7 +38,7 @@ internal sealed record TimelineEntry(TimelineEntryKind Kind, string Lane, string
 internal sealed class Timeline
 {
     private const int MaxEntries = 20_000;
-    private const int MaxTextLength = 400;
+    private const int MaxTextLength = 600;
 
     private readonly List<TimelineEntry> _entries = [];
     private int _moments;
@@ -48,8 +48,12 @@ internal sealed class Timeline
     /// <summary>Whether notes are dropped. This is set while a fault is injected, because the fault has its own entry.</summary>
     public bool IsMuted { get; set; }
 
+    /// <summary>Whether the test has ended, so that the release of its resources is not recorded.</summary>
+    public bool IsClosed { get; set; }
+
     public TimelineEntry Begin(TimeSpan now, TimelineEntryKind kind, string lane, string text)
     {
+        if (IsClosed) return new(kind, lane, text, default);
         if (_entries.Count >= MaxEntries)
         {
             var middle = _entries[^(MaxEntries / 2)].Start.Number;
@@ -62,7 +66,7 @@ internal sealed class Timeline
 
     public void End(TimeSpan now, TimelineEntry entry, string? result)
     {
-        if (entry.End is not null) return;
+        if (entry.End is not null || IsClosed) return;
         entry.End = new(now, _moments++);
         entry.Result = result is null ? null : Shorten(result);
     }

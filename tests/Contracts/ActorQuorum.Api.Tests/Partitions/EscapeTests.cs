@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
+using System.Threading.RateLimiting;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Searches;
 using Akka.Actor;
@@ -17,8 +18,8 @@ public sealed class EscapeTests
 
     private static readonly Dictionary<string, Func<ProgramContext, Task>> s_slips = new()
     {
-        ["real timer"] = async _ => await Task.Delay(s_hour),
-        ["gives Ask a timeout"] = async program => await program.CreateActorSystem().DeadLetters.Ask<int>(1, s_hour),
+        ["reads the real clock"] = async _ =>
+            await new TokenBucketRateLimiter(new() { TokenLimit = 1, TokensPerPeriod = 1, ReplenishmentPeriod = s_hour }).DisposeAsync(),
         ["another thread"] = async _ =>
             await Task.Factory.StartNew(() => { }, default, TaskCreationOptions.LongRunning, TaskScheduler.Default),
         ["blocks its thread"] = async program => program.Store.GetAsync("key").Wait(),
@@ -50,7 +51,7 @@ public sealed class EscapeTests
     }
 
     [Theory]
-    [InlineData("real timer")]
+    [InlineData("reads the real clock")]
     [InlineData("nothing awaited")]
     public void A_scripted_test_only_warns(string slip)
     {

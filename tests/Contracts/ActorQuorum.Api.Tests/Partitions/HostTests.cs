@@ -116,10 +116,6 @@ public sealed class HostTests
         builder.Services.AddAkka("shop", akka => akka.WithActorRefProvider(ProviderSelection.Cluster.Instance)))))
         .Message.ShouldContain("Akka.Cluster needs real sockets");
 
-    [Fact]
-    public void Kestrel_is_refused() => Fail(Alone(program => program.StartHostAsync(builder =>
-        builder.Services.AddSingleton<Microsoft.AspNetCore.Hosting.Server.IServer>(_ => null!)))).Message.ShouldContain("Kestrel and");
-
     private static void Register(IHostApplicationBuilder builder)
     {
         builder.AddQuorumClient("quorum").AddQuorumConfiguration("settings/");

@@ -67,19 +67,6 @@ public sealed class LibraryTests
     }), Quick);
 
     [Fact]
-    public void Many_requests_do_not_hide_a_real_timer_in_a_scripted_test()
-    {
-        var cluster = new SimulatedCluster(nodes: 1, seed: 1);
-        cluster.Run(async program =>
-        {
-            var http = await StartClientAsync(program, new(program.Time), _ => { });
-            for (var i = 0; i < 250; i++) await http.GetStringAsync(s_address);
-            new CancellationTokenSource(TimeSpan.FromDays(1)).Dispose();
-        });
-        cluster.Warnings.ShouldHaveSingleItem().ShouldContain("starts a real timer");
-    }
-
-    [Fact]
     public void A_configured_timeout_that_is_switched_off_later_applies_only_to_other_clients() => FaultSearch.Run(Alone(async program =>
     {
         var http = await StartClientAsync(
@@ -92,31 +79,20 @@ public sealed class LibraryTests
         await Assert.ThrowsAsync<TaskCanceledException>(() => other.GetAsync(s_address));
     }), Quick);
 
+    [Fact]
+    public void The_timeout_of_any_other_HttpClient_expires_in_virtual_time() => FaultSearch.Run(Alone(async program =>
+    {
+        using var http = new HttpClient(new FakeServer(program.Time) { Latency = TimeSpan.FromHours(1) });
+        var start = program.Time.GetTimestamp();
+        await Assert.ThrowsAsync<TaskCanceledException>(() => http.GetAsync(s_address));
+        program.Time.GetElapsedTime(start).TotalSeconds.ShouldBe(100, tolerance: 0.1);
+    }), Quick);
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Any_other_HttpClient_is_told_to_change_its_timeout(bool isJson) => Fail(Alone(async program =>
-    {
-        using var http = new HttpClient(new FakeServer(program.Time));
-        await (isJson ? http.GetFromJsonAsync<int>(s_address) : (Task)http.GetAsync(s_address));
-    })).Message.Split('\n')[0].ShouldMatch(@"LibraryTests.cs:line \d+ with HttpClient.Timeout.*Timeout.InfiniteTimeSpan");
-
-    [Fact]
-    public void A_real_timer_that_has_ended_before_it_could_become_virtual_is_reported() => Fail(Alone(async program =>
-    {
-        var hosted = await StartClientAsync(program, new(program.Time), _ => { });
-        using var other = new HttpClient(new FakeServer(program.Time));
-        await other.GetAsync(s_address);
-        await hosted.GetAsync(s_address);
-    })).Message.ShouldContain("with HttpClient.Timeout");
-
-    [Fact]
-    public void A_Polly_pipeline_runs_on_the_programs_clock() =>
-        FaultSearch.Run(Alone(program => RetryAsync(program, program.Time)), Quick);
-
-    [Fact]
-    public void A_Polly_pipeline_on_the_real_clock_is_told_what_to_set() => Fail(Alone(program => RetryAsync(program, time: null)))
-        .Message.Split('\n')[0].ShouldContain("new ResiliencePipelineBuilder { TimeProvider = time }");
+    public void A_Polly_pipeline_retries_on_either_clock(bool usesSystemClock) =>
+        FaultSearch.Run(Alone(program => RetryAsync(program, usesSystemClock ? null : program.Time)), Quick);
 
     [Fact]
     public void Random_Shared_depends_only_on_the_seed()

@@ -45,8 +45,10 @@ internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
     /// </summary>
     public bool ResetsConnections { get; init; }
 
-    public bool Reaches(SimulatedNode node) =>
-        simulation.Now >= CutUntil && !_isIsolated && (_side.Count == 0 || _side.Contains(node.Name));
+    public bool Reaches(SimulatedNode node) => Reaches(node.Name);
+
+    /// <summary>Whether the program reaches the node or the other program with this name.</summary>
+    public bool Reaches(string name) => simulation.Now >= CutUntil && !_isIsolated && (_side.Count == 0 || _side.Contains(name));
 
     public TimeSpan NextLatency() => random.Between(TimeSpan.Zero, simulation.Now < SlowUntil ? MaxSlowLatency : s_maxLatency);
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.TestKit.Runtime;
 using ActorQuorum.TestKit.Timelines;
 
@@ -81,12 +82,29 @@ internal static class SeededTest
         }
     }
 
+    /// <summary>Lists the keys of the running node that has applied the most.</summary>
+    public static string DescribeKeys(SimulatedCluster cluster)
+    {
+        try
+        {
+            return cluster.Nodes.Where(node => node.IsRunning).MaxBy(node => node.Revision) is { } node
+                ? RemainingKeys.Describe(node.View)
+                : "the keys cannot be read, because no node is running";
+        }
+        catch (ValueUnavailableException unreadable)
+        {
+            return $"the keys cannot be read: {unreadable.Message}";
+        }
+    }
+
     public static (long Index, long Revision) GetProgress(SimulatedNode node) => (node.Actors!.View.State.AppliedIndex, node.Revision);
 
     public static SimulationFailedException CreateFailure(SimulatedCluster cluster, string description, Exception? cause = null)
     {
         var warnings = cluster.Warnings.Where(warning => !description.Contains(warning, StringComparison.Ordinal));
-        var events = cluster.HasUserCode ? TimelineText.Render(cluster.Simulation.Timeline) : string.Join('\n', cluster.LastEvents);
+        var events = cluster.HasUserCode
+            ? $"{TimelineText.Render(cluster.Simulation.Timeline)}\n{DescribeKeys(cluster)}"
+            : string.Join('\n', cluster.LastEvents);
         var text = FormattableString.Invariant($"""
             seed {cluster.Seed}, after {cluster.Now.TotalSeconds:0.###} s: {description}
             {string.Concat(warnings.Select(warning => $"warning: {warning}\n"))}last events:

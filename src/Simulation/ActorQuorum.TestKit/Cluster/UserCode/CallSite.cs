@@ -20,6 +20,12 @@ internal enum CallKind
 
     /// <summary>Granting or revoking a lease, which the library usually handles by itself.</summary>
     Lease,
+
+    /// <summary>An HTTP request to another program.</summary>
+    Http,
+
+    /// <summary>A delay while the program holds a lock or a lease. It stands for work in another system, such as a fake database.</summary>
+    Wait,
 }
 
 /// <summary>
@@ -68,7 +74,7 @@ internal sealed class CallSiteRegistry
 
     private readonly Dictionary<(string Operation, string KeyWord, Frame Inner, Frame Outer, Type? Library), CallSite> _known = [];
 
-    /// <summary>Returns the site of the call that the current thread is making, or null if there are too many sites.</summary>
+    /// <summary>Returns the site of the call that the current thread is making, or null if no fault should aim at it.</summary>
     /// <param name="kind">The kind of the call.</param>
     /// <param name="operation">The name of the request.</param>
     /// <param name="keyWord">The first word of the key or the lock's name.</param>
@@ -79,7 +85,8 @@ internal sealed class CallSiteRegistry
         var frames = stack.Where(IsApplicationFrame).Select(Identify).OfType<Frame>().Take(FramesPerSite).ToList();
 
         // Locks and journal appends are always made on the application's behalf, even if the stack shows only a library.
-        var isForApplication = frames.Count > 0 || kind == CallKind.Lock || operation == nameof(CommandKind.Append);
+        var isForApplication = frames.Count > 0 || kind is CallKind.Lock or CallKind.Http || operation == nameof(CommandKind.Append);
+        if (kind == CallKind.Wait && !isForApplication) return null;
         var library = frames.Count > 0 ? null : stack.Select(frame => frame.GetMethod()!.DeclaringType!).FirstOrDefault(IsLibraryMethod);
 
         // The frames identify the site only if both have an IL offset. Otherwise, for example when an await has removed the caller from the

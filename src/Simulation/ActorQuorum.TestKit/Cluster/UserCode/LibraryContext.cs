@@ -1,6 +1,7 @@
 using ActorQuorum.Client;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Locks;
+using ActorQuorum.Node.Instances;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Calls;
@@ -13,10 +14,9 @@ namespace ActorQuorum.TestKit.Cluster.UserCode;
 /// clocks, scheduling and network with simulated ones, and reports their calls and locks to the test's timeline.
 /// </summary>
 /// <param name="process">The program's process.</param>
-/// <param name="link">The network link of the program's machine.</param>
 /// <param name="urgent">Represents the client's dedicated threads, which meet lease deadlines even when the thread pool is starved.</param>
-internal sealed class LibraryContext(UserProcess process, ClientLink link, SimulatedProcess urgent)
-    : SchedulingContext, IClientNetwork, IHasLockObserver
+internal sealed class LibraryContext(UserProcess process, SimulatedProcess urgent)
+    : SchedulingContext, IClientNetwork, IHasLockObserver, INodeSimulator
 {
     public override TimeProvider Time => process.Process.Clock;
 
@@ -55,7 +55,10 @@ internal sealed class LibraryContext(UserProcess process, ClientLink link, Simul
     }
 
     public IChannel Open(string address, TokenSource? tokens, ClusterHeaderSource getClusterFingerprint) =>
-        new SimulatedChannel(Router, link, () => process.Process, address, tokens, getClusterFingerprint);
+        new SimulatedChannel(Router, process.Link, () => process.Process, address, tokens, getClusterFingerprint);
 
     public IStoreGateway Decorate(IStoreGateway gateway) => new UserGateway(gateway, process);
+
+    public RaftInstance StartInstance(NodeLifetimeServices services, Action onRoleChanged) =>
+        EmbeddedNode.Start(process, services, onRoleChanged);
 }

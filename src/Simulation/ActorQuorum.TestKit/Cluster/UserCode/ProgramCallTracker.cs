@@ -25,6 +25,11 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
         _pendingEntries.CountBy(entry => entry.Kind == TimelineEntryKind.Call ? $"awaits {entry.Text}" : entry.Text)
         .Select(same => same.Value == 1 ? same.Key : $"{same.Key} ({same.Value} times)");
 
+    public HeldLeases Leases { get; } = new(process);
+
+    /// <summary>The write that the fault search is being told about, before it is sent. Otherwise null.</summary>
+    public ReadOnlyMemory<byte>? NextWrite { get; private set; }
+
     private Simulation Simulation => process.Host.Cluster.Simulation;
 
     public void Note(string text) => Simulation.Timeline.Note(Simulation.Now, TimelineEntryKind.Note, process.Name, text);
@@ -42,9 +47,11 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
 
         var text = kind == CallKind.SerializableRead ? $"{call.Text} (serializable)" : call.Text;
         if (call.Kind is CommandKind.LeaseGrant or CommandKind.LeaseRevoke) kind = CallKind.Lease;
+        if (kind == CallKind.Write) NextWrite = command;
         var site = ReportCall(kind, $"{call.Kind}", Encoding.UTF8.GetString(call.Key.Span), text);
-        var isSuspended = process.Process.IsStopped || process.Process.PausedUntil > Simulation.Now;
-        return isSuspended ? SendAfterPauseAsync() : Send();
+        NextWrite = null;
+        if (site is { IsForApplication: true } && call.Lease != 0) Leases.Add(call.Lease);
+        return SendWhenAwake(Send);
 
         Task<CommandResult> Send()
         {
@@ -59,14 +66,38 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
             });
             return response;
         }
+    }
 
-        // A fault injected just before the call has paused or killed the process. The continuation runs when the process resumes, or never
-        // if it was killed.
-        async Task<CommandResult> SendAfterPauseAsync()
+    /// <summary>Sends an HTTP request to another program with <paramref name="send"/>, and records it.</summary>
+    public Task<HttpResponseMessage> TrackAsync(HttpRequestMessage request, byte[] body, Func<Task<HttpResponseMessage>> send)
+    {
+        var path = request.RequestUri!.PathAndQuery;
+        var text = $"{request.Method} {path}{(body.Length > 0 ? $" {CallText.Quote(body)}" : "")}";
+        var site = ReportCall(CallKind.Http, request.Method.Method, path, text);
+        return SendWhenAwake(async () =>
         {
-            await Task.CompletedTask.AnyContext(ConfigureAwaitOptions.ForceYielding);
-            return await Send().AnyContext();
-        }
+            var entry = Begin(TimelineEntryKind.Call, text);
+            var sending = send();
+            await ((Task)sending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (sending.IsCompletedSuccessfully && await sending.ConfigureAwait(false) is var response)
+            {
+                var content = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
+                End(entry, $"{(int)response.StatusCode} {CallText.Quote(content)}");
+            }
+
+            End(entry, sending.Exception?.GetBaseException().Message ?? "cancelled");
+            ReportEnd(site, sending);
+
+            // The search may just have paused or killed the process.
+            return await SendWhenAwake(() => sending).ConfigureAwait(false);
+        });
+    }
+
+    /// <summary>Called when the program starts a delay.</summary>
+    public void OnWaiting()
+    {
+        if (process.Host.Observer is { IsAfterFaults: false } && process.IsCurrent && Leases.TakeoverTime is not null)
+            ReportCall(CallKind.Wait, "Wait", "", "a delay");
     }
 
     public IAsyncEnumerable<StoreChanges> Track(KeyInterval keys, long fromRevision, Func<IAsyncEnumerable<StoreChanges>> watch)
@@ -95,6 +126,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
             End(entry, held is null ? "not acquired" : $"token {held.FencingToken}");
             if (held is not null)
             {
+                Leases.Add(held.LeaseId);
                 _held[held] = Begin(TimelineEntryKind.Lock, $"holds the lock '{name}'");
                 held.Lost.UnsafeRegister(_ => OnLost(held), null);
             }
@@ -126,6 +158,21 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     [GeneratedRegex("[A-Za-z]{1,32}")]
     private static partial Regex FirstWord();
 
+    /// <summary>
+    /// A fault injected just before a call may have paused or killed the process. The call then continues when the process resumes, or
+    /// never if it was killed.
+    /// </summary>
+    private Task<T> SendWhenAwake<T>(Func<Task<T>> send)
+    {
+        return process.Process.IsStopped || process.Process.PausedUntil > Simulation.Now ? SendAfterPauseAsync() : send();
+
+        async Task<T> SendAfterPauseAsync()
+        {
+            await Task.CompletedTask.AnyContext(ConfigureAwaitOptions.ForceYielding);
+            return await send().AnyContext();
+        }
+    }
+
     private bool IsLockKey(ReadOnlyMemory<byte> key) =>
         _lockNames.Count > 0 && _lockNames.Contains(LockKey().Match(Encoding.UTF8.GetString(key.Span)).Groups[1].Value);
 
@@ -145,7 +192,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
 
     private void End(TimelineEntry entry, string? result)
     {
-        _pendingEntries.Remove(entry);
+        if (!_pendingEntries.Remove(entry)) return;
         Simulation.Timeline.End(Simulation.Now, entry, result);
         if (result is null) return;
         Simulation.Trace.Writer?.WriteLine(TimelineText.Format(Simulation.Now, $"{process.Name}: … {entry.Summary}"));

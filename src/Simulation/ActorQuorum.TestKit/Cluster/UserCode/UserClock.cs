@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using System.Reflection;
+using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
@@ -24,9 +24,10 @@ internal sealed class UserClock(UserProcess process) : TimeProvider
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(dueTime, Timeout.InfiniteTimeSpan);
+        if (state is Task) process.Calls.OnWaiting();
         var context = ExecutionContext.Capture();
         var timer = _clock.CreateTimer(_ => process.RunAsMain(Fire), null, dueTime, period);
-        return state?.GetType().DeclaringType == typeof(PeriodicTimer) ? new PeriodicTicks(process, timer, state) : timer;
+        return IsPeriodicTimer(state) ? new PeriodicTicks(process, timer, state) : timer;
 
         void Fire()
         {
@@ -36,21 +37,27 @@ internal sealed class UserClock(UserProcess process) : TimeProvider
     }
 
     /// <summary>
-    /// The timer behind a <see cref="PeriodicTimer"/>. The finalizer of that class disposes this timer and then completes the pending wait,
-    /// which would resume a killed program on the finalizer thread. To prevent that, <see cref="Dispose"/> marks the wait as already
-    /// signalled.
+    /// The finalizer of a <see cref="PeriodicTimer"/> completes the pending wait, which would resume a killed program on the finalizer
+    /// thread. To prevent that, this method marks the wait as already signalled.
     /// </summary>
+    /// <param name="state">The argument of a timer's callback. Other timers are left unchanged.</param>
+    public static void SuppressPendingWait(object? state)
+    {
+        if (IsPeriodicTimer(state)) PrivateMembers.GetField(state.GetType(), "_signaled").SetValue(state, true);
+    }
+
+    private static bool IsPeriodicTimer([NotNullWhen(true)] object? state) => state?.GetType().DeclaringType == typeof(PeriodicTimer);
+
+    /// <summary>The timer behind a <see cref="PeriodicTimer"/>, which the finalizer of that class disposes first.</summary>
     private sealed class PeriodicTicks(UserProcess process, ITimer inner, object state) : ITimer
     {
-        private readonly FieldInfo _isSignaled = PrivateMembers.GetField(state.GetType(), "_signaled");
-
         public bool Change(TimeSpan dueTime, TimeSpan period) => inner.Change(dueTime, period);
 
         public void Dispose()
         {
             // Suppress the pending wait if the process has ended, or if the finalizer is calling. Otherwise the program itself is disposing
             // its timer.
-            if (process.Process.IsStopped || (!process.Host.Thread.IsCurrent && IsInFinalizer())) _isSignaled.SetValue(state, true);
+            if (process.Process.IsStopped || (!process.Host.Thread.IsCurrent && IsInFinalizer())) SuppressPendingWait(state);
             else inner.Dispose();
 
             static bool IsInFinalizer() => new StackTrace().GetFrames().Any(frame => frame.GetMethod()?.Name == "Finalize");

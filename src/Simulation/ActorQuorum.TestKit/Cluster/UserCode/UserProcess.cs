@@ -28,11 +28,14 @@ internal sealed class UserProcess
         Threads = new(this);
         Actors = new(this);
         Calls = new(this);
+        Timers = new(this);
+        Link = link;
+        host.Resources.Add(Timers);
         _main = new(this);
         Process = CreateProcess(within: null);
 
         // The child process represents the client's dedicated threads, which keep running when the thread pool is starved.
-        Library = new(this, link, urgent: CreateProcess(within: Process));
+        Library = new(this, urgent: CreateProcess(within: Process));
     }
 
     /// <summary>The state that all simulated programs of the cluster share. It is unrelated to .NET's generic host.</summary>
@@ -48,7 +51,20 @@ internal sealed class UserProcess
 
     public ProgramCallTracker Calls { get; }
 
+    public CapturedTimers Timers { get; }
+
+    public ClientLink Link { get; }
+
     public LibraryContext Library { get; }
+
+    /// <summary>The node that runs in this process, or null.</summary>
+    public SimulatedNode? Node { get; set; }
+
+    /// <summary>Whether the last HTTP request to another program has failed, so that the process may exit because of an outage.</summary>
+    public bool HasFailedHttpRequest { get; set; }
+
+    /// <summary>Raised once, when the process has crashed or exited.</summary>
+    public event Action? Exited;
 
     /// <summary>Whether the calling code runs in this process.</summary>
     public bool IsCurrent => SchedulingContext.Ambient == Library;
@@ -60,6 +76,11 @@ internal sealed class UserProcess
     /// Whether the process keeps working after its main function has returned, as a generic host or an actor system does.
     /// </summary>
     public bool IsService { get; set; }
+
+    public bool HasHost { get; set; }
+
+    /// <summary>The web server of the process's host, once it has started. Only ActorQuorum.TestKit.Hosting knows its type.</summary>
+    public object? WebServer { get; set; }
 
     /// <summary>Whether the process is building or starting a .NET generic host.</summary>
     public bool IsStartingHost { get; set; }
@@ -123,8 +144,30 @@ internal sealed class UserProcess
 
     public void Exit()
     {
+        if (Process.IsStopped) return;
         Process.Crash();
         Calls.OnEnded();
+        Timers.Dispose();
+        Exited?.Invoke();
+    }
+
+    /// <summary>Runs an application until it has stopped, and then ends the process.</summary>
+    public async Task ExitAfterAsync(Func<Task> application)
+    {
+        try
+        {
+            await application();
+            if (Process.IsStopped) return;
+            IsCompleted = true;
+            Library.Note("has stopped");
+            Exit();
+        }
+#pragma warning disable CA1031 // It would end a real process.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            Fail(error);
+        }
     }
 
     /// <summary>
@@ -135,13 +178,16 @@ internal sealed class UserProcess
     {
         if (Process.IsStopped) return;
         if (error is GuaranteeViolationException) Host.Fail(error);
-        else if (UserHost.IsOutage(error) && Host.Observer?.TryRestart(Name) == true) Library.Note($"exits: {error.Message}");
+        else if (IsOutage(error) && Host.Observer?.TryRestart(Name) == true) Library.Note($"exits: {error.Message}");
         else Host.Fail($"{Name} failed: {UserSite.Explain(error)}", error);
         Crash();
     }
 
     /// <inheritdoc cref="UserHost.OnSwallowedException"/>
     public void OnSwallowedException(Exception error, bool isUserError) => Host.OnSwallowedException(error, Name, isUserError);
+
+    private bool IsOutage(Exception error) => UserHost.IsOutage(error)
+        || (HasFailedHttpRequest && error is HttpRequestException or TaskCanceledException { InnerException: TimeoutException });
 
     private SimulatedProcess CreateProcess(SimulatedProcess? within) => new(Simulation, new(Simulation))
     {

@@ -16,7 +16,8 @@ namespace ActorQuorum.TestKit.Cluster.UserCode;
 /// <item>While a step of the program runs, <see cref="PoolCapture"/> intercepts the work that it queues to the thread pool.</item>
 /// <item>After the step, that work runs one item at a time, in an order that the seed determines. Work that has already reached a real pool
 /// thread (a <i>guest</i>) runs there while the simulation's thread waits.</item>
-/// <item>Real timers, new threads, blocking waits and sockets (<i>escapes</i>) are reported to the test.</item>
+/// <item>Real timers are handed to <see cref="CapturedTimers"/>. New threads, blocking waits and sockets (<i>escapes</i>) are reported to
+/// the test.</item>
 /// </list>
 /// </remarks>
 internal sealed class UserThreads(UserProcess owner) : IThreadObserver
@@ -32,8 +33,6 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
 
     private readonly PoolCapture _pool = new();
 
-    /// <summary>The timers that HttpClients have started in this step. Those that no host has made virtual are reported after it.</summary>
-    private readonly List<(StartedTimer Timer, UserSite Site)> _httpTimers = [];
     private int _inspections;
 
     /// <summary>
@@ -53,6 +52,19 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     public void RunStep(Action step)
     {
         Run(step);
+        RunQueuedWork();
+    }
+
+    /// <summary>
+    /// Runs a step of the program's embedded node. The work that the step queues for the application waits for <see cref="RunQueuedWork"/>.
+    /// </summary>
+    public void RunNodeStep(Action step)
+    {
+        using (new Scope(this)) Host.Thread.Run(step);
+    }
+
+    public void RunQueuedWork()
+    {
         for (var count = 0; count < MaxTasksInStep; count++)
         {
             // A crashed process drops its queued work. Guests must still run, because each occupies a real pool thread.
@@ -80,6 +92,59 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         if (process.IsStopped) throw new OperationCanceledException("the process has ended");
     }
 
+    /// <summary>Lets a pool thread that is waiting run after the current step.</summary>
+    public void Admit(PoolGuest guest) => _pool.Guests.Enqueue(guest);
+
+    /// <summary>Makes the current thread run the program's step, until the result is disposed. The step's own thread must wait.</summary>
+    public IDisposable Enter()
+    {
+        Simulation.ThreadId = Environment.CurrentManagedThreadId;
+        return new Scope(this);
+    }
+
+    /// <summary>Interrupts the current step while another thread runs.</summary>
+    public void Suspend(Action waitForOtherThread)
+    {
+        RuntimeEvents.Observer = null;
+        Host.Blocked.EndStep();
+        _pool.Collect();
+        owner.Timers.EndStep();
+        waitForOtherThread();
+        Simulation.ThreadId = Environment.CurrentManagedThreadId;
+        Host.Blocked.BeginStep();
+        RuntimeEvents.Observer = this;
+    }
+
+    /// <summary>
+    /// Runs the simulator's code in the middle of a step. It uses a new thread, because the current thread holds the step's contexts and
+    /// locks.
+    /// </summary>
+    public void RunOutside(Action work)
+    {
+        var other = new Thread(RunAndCatch) { IsBackground = true };
+        Suspend(() =>
+        {
+            other.UnsafeStart();
+            other.Join();
+        });
+
+        void RunAndCatch()
+        {
+            Simulation.ThreadId = Environment.CurrentManagedThreadId;
+            try
+            {
+                work();
+            }
+#pragma warning disable CA1031 // The end of the step throws it to the test.
+            catch (Exception failure)
+#pragma warning restore CA1031
+            {
+                Host.Fail(failure);
+                owner.Crash();
+            }
+        }
+    }
+
     public void OnPoolWork(long id) => _pool.Expect(Host.Thread.IsInProgram ? id : null);
 
     public void OnThrown(Exception error)
@@ -94,8 +159,14 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         if (!Host.Thread.IsInProgram) return;
         var site = UserSite.Here(withLines: false);
         if (EscapeGuard.IsWatchdog(site)) return;
-        if (EscapeGuard.IsHttpClient(site)) _httpTimers.Add((timer, UserSite.Here()));
-        else OnEscape(EscapeKind.Timer);
+        if (!EscapeGuard.CanCapture(site))
+        {
+            OnEscape(EscapeKind.Timer);
+            return;
+        }
+
+        owner.Timers.OnStarted(timer);
+        if (site.Caller.Length == 0) owner.Calls.OnWaiting();
     }
 
     public void OnEscape(EscapeKind kind)
@@ -105,6 +176,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         // Ignore code that is not part of a program. Blocking waits are always inspected, and so is every escape in a fault search (a
         // randomized test, which sets IsStrict). Other escapes count towards the limit.
         if (!Host.Thread.IsInProgram || (!isWait && !Host.IsStrict && ++_inspections > MaxInspections)) return;
+        if (isWait && MainThread.Current?.TryWaitForHost() == true) return;
         var site = UserSite.Here();
 
         // Akka.Streams blocks until its own actor replies, so run the ready actors instead of reporting the wait.
@@ -121,15 +193,6 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
 
         // The test has failed, so interrupt the wait, which could otherwise block the simulation forever.
         if (isWait && Host.IsStrict) Host.Blocked.Interrupt();
-    }
-
-    /// <summary>Moves the timeouts of the HTTP request that is being sent to the virtual clock.</summary>
-    public void MoveHttpTimersTo(TimeProvider time) => _httpTimers.RemoveAll(started => RealTimers.TryMoveTo(time, started.Timer));
-
-    private void ReportHttpTimers()
-    {
-        if (_httpTimers is [var (_, site), ..]) Host.ReportSuspicious($"{owner.Name} {EscapeGuard.Explain(EscapeKind.Timer, site)}");
-        _httpTimers.Clear();
     }
 
     private void Run(Action work)
@@ -154,49 +217,21 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     {
         var error = _pool.Guests.Dequeue().Run(() =>
         {
-            Simulation.ThreadId = Environment.CurrentManagedThreadId;
             ExecutionContext.Restore(Host.Thread.Context);
-            return new Scope(this);
+            return Enter();
         });
         Simulation.ThreadId = Environment.CurrentManagedThreadId;
         if (error is not null) owner.Fail(error);
     }
 
-    /// <summary>
-    /// Runs the simulation from within a step that is blocked. It uses a new thread, because the current thread holds the step's contexts
-    /// and locks.
-    /// </summary>
+    /// <summary>Runs the simulation from within a step that is blocked.</summary>
     private bool RunNestedSimulation(Func<bool> isReached, TimeSpan within)
     {
-        var result = false;
-        var other = new Thread(RunAndCatch) { IsBackground = true };
-        RuntimeEvents.Observer = null;
-        Host.Blocked.EndStep();
-        _pool.Collect();
-
         // An empty step makes the process run the pool work that it queued before it blocked.
         owner.Process.After(TimeSpan.Zero, static () => { });
-        other.UnsafeStart();
-        other.Join();
-        Simulation.ThreadId = Environment.CurrentManagedThreadId;
-        Host.Blocked.BeginStep();
-        RuntimeEvents.Observer = this;
+        var result = false;
+        RunOutside(() => result = Simulation.RunUntil(isReached, within));
         return result;
-
-        void RunAndCatch()
-        {
-            try
-            {
-                result = Simulation.RunUntil(isReached, within);
-            }
-#pragma warning disable CA1031 // The end of the step throws it to the test.
-            catch (Exception failure)
-#pragma warning restore CA1031
-            {
-                Host.Fail(failure);
-                owner.Crash();
-            }
-        }
     }
 
     /// <summary>
@@ -234,8 +269,8 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         public void Dispose()
         {
             RuntimeEvents.Observer = null;
-            _threads.ReportHttpTimers();
             _threads.Host.Blocked.EndStep();
+            _threads.Owner.Timers.EndStep();
             InternalCurrentActorCellKeeper.Current = _actor;
             SeededRandoms.Detach(_randoms);
             AkkaInternals.Random.Value = _random;
