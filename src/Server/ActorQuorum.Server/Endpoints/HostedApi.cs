@@ -64,7 +64,7 @@ internal sealed class HostedApi : IDisposable
         _log = _loggers.CreateLogger<EtcdServer>();
         _api = new(Create);
         var lifetime = hostServices.GetRequiredService<IHostApplicationLifetime>();
-        lifetime.ApplicationStarted.Register(() => OnStarted(hasOwnServer));
+        if (!Scheduler.IsSimulated) lifetime.ApplicationStarted.Register(() => OnStarted(hasOwnServer));
         lifetime.ApplicationStopping.Register(() => _ = DrainAsync());
         lifetime.ApplicationStopped.Register(Dispose);
     }
@@ -113,6 +113,7 @@ internal sealed class HostedApi : IDisposable
 
     public async Task HandleAsync(HttpContext context)
     {
+        if (Scheduler.IsSimulated) throw new NotSupportedException("The TestKit does not serve this API over HTTP. Use a QuorumClient.");
         var api = _api.Value;
 
         // Disable Kestrel's body size limit, which would apply to a whole watch stream. The API limits each message instead.

@@ -24,7 +24,10 @@ internal sealed class SimulatedWebServer : IServer
     {
         _process = process;
         _server = new(services);
-        process.Exited += () => _open.ForEach(open => open.Exchange.Reset());
+        process.Exited += () =>
+        {
+            foreach (var open in _open.Where(open => !open.Handling.IsCompleted)) open.Exchange.Reset();
+        };
     }
 
     public IFeatureCollection Features => _server.Features;

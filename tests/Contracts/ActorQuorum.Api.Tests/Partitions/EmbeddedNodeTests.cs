@@ -58,7 +58,7 @@ public sealed class EmbeddedNodeTests
     });
 
     [Fact]
-    public void The_health_checks_and_the_mapped_API_run() => Script(cluster =>
+    public void The_health_check_follows_the_node() => Script(cluster =>
     {
         var apps = StartAll(cluster);
         cluster.RunFor(3 * s_second);

@@ -33,7 +33,13 @@ internal sealed class EmbeddedNode(SimulatedCluster cluster, SimulatedNode node,
         process.RunStep = step => program.Threads.RunNodeStep(() => process.Lifetime.Guard(step));
         process.Stepped += () => program.Process.Run(program.Threads.RunQueuedWork);
         var embedded = new EmbeddedNode(cluster, node, process);
-        program.Exited += embedded.Disconnect;
+        program.Exited += () =>
+        {
+            // Ending the node completes tasks, whose continuations must be captured and dropped like all work of a dead program.
+            if (program.IsCurrent) process.Crash();
+            else program.Threads.RunNodeStep(process.Crash);
+            embedded.Disconnect();
+        };
         return node.CreateInstance(services, embedded, onRoleChanged);
     }
 

@@ -217,8 +217,9 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     {
         var error = _pool.Guests.Dequeue().Run(() =>
         {
+            var step = Enter();
             ExecutionContext.Restore(Host.Thread.Context);
-            return Enter();
+            return step;
         });
         Simulation.ThreadId = Environment.CurrentManagedThreadId;
         if (error is not null) owner.Fail(error);
