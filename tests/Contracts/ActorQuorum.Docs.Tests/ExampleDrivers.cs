@@ -79,13 +79,20 @@ internal static partial class ExampleDrivers
         return driver is null ? null : $"{Usings}\n{driver}";
     }
 
-    private static string InHost(string registrations, string afterStart = "") => $"""
+    private static string InHost(string registrations, string afterStart = "") => $$"""
         var builder = Host.CreateApplicationBuilder(args);
         builder.AddQuorumClient("quorum");
-        {registrations}
-        using var host = builder.Build();
+        {{registrations}}
+        var host = builder.Build();
         await host.StartAsync();
-        {afterStart}
+        await using var running = new Running();
+        {{afterStart}}
+
+        // Keeps the host running for longer than the faults last.
+        sealed class Running : IAsyncDisposable
+        {
+            public async ValueTask DisposeAsync() => await Task.Delay(TimeSpan.FromSeconds(20));
+        }
         """;
 
     private static string WithActors(string configuration, string afterStart) => InHost(
@@ -98,7 +105,7 @@ internal static partial class ExampleDrivers
         """,
         $"{GetSystem}\n{afterStart}\n{Writer}");
 
-    [GeneratedRegex(@"// Register it with services\.(?<call>.+\))\.\n")]
+    [GeneratedRegex(@"// Register it with services\.(?<call>.+?\))(, and .+)?\.\n")]
     private static partial Regex Registration();
 
     [GeneratedRegex(@"static class (?<name>\w+)")]

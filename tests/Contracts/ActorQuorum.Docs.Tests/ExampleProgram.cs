@@ -3,16 +3,13 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace ActorQuorum.Docs.Tests;
 
 /// <summary>Turns an example into the main function of a simulated program. The compiled example calls the public members.</summary>
 /// <remarks>
-/// The example is changed only as the testing guides tell every reader to: it uses the program's clock, starts its host with
-/// <c>StartHostAsync</c> and without the web server, and lets the program create a plain actor system. Each substitution keeps the number
-/// of lines, so that a failure names the line of the page.
+/// The example is changed only as the testing guides tell every reader to: it uses the program's clock, and lets the program create a plain
+/// actor system. Each substitution keeps the number of lines, so that a failure names the line of the page.
 /// </remarks>
 public static class ExampleProgram
 {
@@ -23,15 +20,9 @@ public static class ExampleProgram
     private static readonly (string Pattern, string Replacement)[] s_substitutions =
     [
         (@"TimeProvider\.System", $"{Self}.Context.Time"),
-
-        // The original stays as a comment, because it selects the implicit usings.
-        (@"var builder = (Host\.CreateApplicationBuilder|WebApplication\.CreateBuilder)\(args\);",
-            $"await {Self}.StartHostAsync(builder => {{ /* $1 */"),
-        (@"await builder\.Build\(\)\.RunAsync\(\);|(?s)var app = builder\.Build\(\);.*app\.Run\([^)]*\);", "});"),
-        (@"using var host = builder\.Build\(\);\s+await host\.StartAsync\(\);", $"}}); var host = {Self}.Context;"),
-        (@"await host\.StopAsync\(\);", $"await {Self}.StopHostAsync();"),
         (@"ActorSystem\.Create\(""\w+"", BootstrapSetup\.Create\(\)\.WithConfig\((\w+)\)\.And\((.+)\)\);",
             $"{Self}.Context.CreateActorSystem($1, $2);"),
+        (@"ActorSystem\.Create\(""\w+""\)", $"{Self}.Context.CreateActorSystem()"),
 
         // This changes no behaviour, and only lets the test clean up.
         (@"ActivitySource\.AddActivityListener\(", $"{Self}.AddActivityListener("),
@@ -39,22 +30,13 @@ public static class ExampleProgram
 
     public static ProgramContext Context => s_current.Value.Program;
 
-    public static Task StartHostAsync(Action<HostApplicationBuilder> register) => Context.StartHostAsync(register);
-
-    /// <summary>The task never completes, because a simulated program ends when its host has stopped.</summary>
-    public static Task StopHostAsync()
-    {
-        Context.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-        return new TaskCompletionSource().Task;
-    }
-
     public static void AddActivityListener(ActivityListener listener)
     {
         s_current.Value.Listeners.Add(listener);
         ActivitySource.AddActivityListener(listener);
     }
 
-    internal static Func<string[], Task> Compile(ManualExample example)
+    internal static Func<Task> Compile(ManualExample example)
     {
         var firstLine = int.Parse(example.Place.Split(':')[1], null) + 1;
         var code = $"#line {firstLine} \"{example.Page}\"\n{Substitute(example.Block.Text)}";
@@ -66,17 +48,17 @@ public static class ExampleProgram
         AppDomain.CurrentDomain.AssemblyResolve +=
             (_, wanted) => new AssemblyName(wanted.Name).Name == assembly.GetName().Name ? assembly : null;
 
-        // The entry point only blocks on this method, which holds the top-level statements.
-        var main = assembly.EntryPoint?.DeclaringType!.GetMethod("<Main>$", BindingFlags.Static | BindingFlags.NonPublic);
-        return main.ShouldNotBeNull($"{example.Place} is not a program, so it needs an entry in {nameof(ExampleDrivers)}")
-            .CreateDelegate<Func<string[], Task>>();
+        assembly.EntryPoint.ShouldNotBeNull($"{example.Place} is not a program, so it needs an entry in {nameof(ExampleDrivers)}");
+        var main = SimulatedApplication.FindMain(assembly);
+        return () => SimulatedApplication.Invoke(main, []);
     }
 
-    internal static async Task RunAsync(Func<string[], Task> main, ProgramContext program, ExampleListeners listeners)
-    {
-        s_current.Value = (program, listeners);
-        await main([]);
-    }
+    internal static SimulatedProgram Start(SimulatedCluster cluster, string name, Func<Task> main, ExampleListeners listeners) =>
+        cluster.StartProgram(name, program => new SimulatedApplication(program, replaceServices: null).StartAsync(() =>
+        {
+            s_current.Value = (program, listeners);
+            return main();
+        }));
 
     private static string Substitute(string code) => s_substitutions.Aggregate(code, (text, substitution) => Regex.Replace(
         text,

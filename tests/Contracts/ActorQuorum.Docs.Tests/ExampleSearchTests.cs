@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>Checks that each example of the manual passes a fault search, unless its page says why it cannot be searched.</summary>
+/// <summary>Checks that each example of the manual passes a fault search, unless it meets a limit of the simulator.</summary>
 /// <remarks>
 /// An example passes if it ends, throws nothing but the exception of an outage, and follows the rules for simulated code. Its output is
 /// checked elsewhere, against real nodes. Set <c>ACTORQUORUM_SEEDS=1..30</c> after changing an example.
@@ -30,37 +30,27 @@ public sealed class ExampleSearchTests(ITestOutputHelper output)
             (cluster, faults) =>
             {
                 using var listeners = new ExampleListeners();
-                cluster.StartProgram("ann", program => ExampleProgram.RunAsync(main, program, listeners));
-                if (example.HasRival) cluster.StartProgram("bob", program => ExampleProgram.RunAsync(main, program, listeners));
+                var ann = ExampleProgram.Start(cluster, "ann", main, listeners);
+                if (example.HasRival) ExampleProgram.Start(cluster, "bob", main, listeners);
                 if (example.FollowedPrefix is { } prefix) cluster.StartProgram("writer", program => WriteAsync(program, prefix));
 
                 faults.Run(until: example.RunsForever ? () => true : null);
+                if (!example.RunsForever && !example.RunsItsHost)
+                    cluster.RunUntil(() => !ann.IsRunning, "Main returns", withinSeconds: 300);
             },
-            s_options with { OnPassed = summary => output.WriteLine($"{summary}") },
+            s_options with
+            {
+                Start = seed => new(nodes: example.HasLocalNode ? 1 : 3, seed), OnPassed = summary => output.WriteLine($"{summary}"),
+            },
             place.Replace('/', '-').Replace(':', '-'));
     }
 
     [Fact]
-    public void A_page_says_why_an_example_cannot_be_searched()
+    public void The_reference_names_each_reason_why_an_example_is_not_searched()
     {
-        var unexplained =
-            from example in ManualExample.All
-            where example.Obstacles.Count > 0 && !example.Obstacles.Intersect(SearchObstacles.ListStatedOn(example.Page)).Any()
-            select $"{example.Place}: say that a fault search cannot run {string.Join(" or ", example.Obstacles)}, so …";
+        var reference = File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/testkit.md")).ReplaceLineEndings(" ");
 
-        unexplained.ShouldBeEmpty();
-    }
-
-    [Fact]
-    public void Each_reason_on_a_page_applies_to_one_of_its_examples()
-    {
-        var stale =
-            from page in ManualExample.Pages
-            from reason in SearchObstacles.ListStatedOn(page)
-            where !ManualExample.All.Any(example => example.Page == page && example.Obstacles.Contains(reason))
-            select $"{page}: no example has {reason}";
-
-        stale.ShouldBeEmpty();
+        SearchObstacles.All.Select(obstacle => obstacle.Limit).ShouldAllBe(limit => reference.Contains(limit));
     }
 
     /// <summary>Gives an example that follows a range of keys some changes to handle.</summary>

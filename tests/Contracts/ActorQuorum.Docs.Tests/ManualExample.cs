@@ -24,29 +24,32 @@ internal sealed partial record ManualExample(Page Page, CodeBlock Block)
 
     public string Place => Block.Place;
 
-    /// <summary>The reasons why the simulator cannot run this example. A fragment without any inherits its source file's.</summary>
-    public IReadOnlyList<string> Obstacles => SearchObstacles.FindIn(Block.Text) is { Count: > 0 } own ? own
-        : Block.Source.Length > 0 ? SearchObstacles.FindIn(File.ReadAllText(Path.Combine(Repository.Root, Block.Source)))
-        : [];
+    /// <summary>Whether the simulator can run this example. A fragment has the obstacles of its source file.</summary>
+    public bool IsSearched => !SearchObstacles.AreIn(Block.Text)
+        && (Block.Source.Length == 0 || !SearchObstacles.AreIn(File.ReadAllText(Path.Combine(Repository.Root, Block.Source))));
 
-    /// <summary>Of a web application with a client, the registrations are searched without the server, as its page advises.</summary>
-    public bool IsSearched => Obstacles.Count == 0 || (Obstacles is [SearchObstacles.WebServer] && IsWebApplication);
+    public bool HasLocalNode => Block.Text.Contains("StartLocalAsync", StringComparison.Ordinal)
+        || Block.Text.Contains("NodeOptions.Local", StringComparison.Ordinal);
 
     /// <summary>Whether the example competes for a lock or for leadership, so that the search needs a second replica.</summary>
-    public bool HasRival => Competition().IsMatch(Block.Text);
+    public bool HasRival => !HasLocalNode && Competition().IsMatch(Block.Text);
 
-    /// <summary>Whether the main function has an endless loop. That of a host needs none, and returns once the host has started.</summary>
+    /// <summary>Whether the main function has an endless loop.</summary>
     public bool RunsForever => EndlessLoop().IsMatch(Block.Text);
+
+    /// <summary>Whether the main function returns only when its host is stopped.</summary>
+    public bool RunsItsHost => HostRun().IsMatch(Block.Text);
 
     /// <summary>The prefix of the keys whose changes the example waits for, or null.</summary>
     public string? FollowedPrefix => Following().Match(Block.Text) is { Success: true } match ? match.Groups["prefix"].Value : null;
 
-    private bool IsWebApplication => Block.Text.Contains("WebApplication.CreateBuilder", StringComparison.Ordinal);
+    [GeneratedRegex(@"app\.Run(Async)?\(|Build\(\)\.RunAsync\(")]
+    private static partial Regex HostRun();
 
     [GeneratedRegex("FencingToken|AddLeaderHostedService|WithQuorumProjection.*app.Run", RegexOptions.Singleline)]
     private static partial Regex Competition();
 
-    [GeneratedRegex(@"^(while \(true\)|while \(await TryWriteAsync|await foreach .*FollowAsync)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^(while \(true\)|while \(await TryWriteAsync|await foreach .*FollowAsync|await system.WhenTerminated)", RegexOptions.Multiline)]
     private static partial Regex EndlessLoop();
 
     [GeneratedRegex("""(?s)StartingWith\("(?<prefix>[^"]+)".*(WatchAsync|FollowAsync)|AddQuorumConfiguration\("(?<prefix>[^"]+)""")]

@@ -68,6 +68,10 @@ public sealed class TestingGuideTests
         ExampleTest.Run(faulty.Replace("_booked.Add(pay.Number)", "!ledger.Contains(pay.Number)", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void The_search_of_the_web_application_passes() =>
+        ExampleTest.Run(Find("hosts", "WebApplication.CreateBuilder").Single(), Find("hosts", "class OrderTests").Single());
+
     /// <summary>The test cannot run here, because WebApplicationFactory needs the application's files on disk.</summary>
     [Fact]
     public void The_test_of_the_web_service_compiles_with_its_application() =>

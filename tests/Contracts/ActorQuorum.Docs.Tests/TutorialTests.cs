@@ -10,8 +10,9 @@ public sealed class TutorialTests
     private const int FixedSeats = 3;
     private const int Search = 4;
 
-    private readonly List<string> _files =
-        [.. new Page("docs/start/tutorial.md").Blocks.Where(block => block.IsPartOfProject).Select(block => block.Text)];
+    private static readonly Page s_page = new("docs/start/tutorial.md");
+
+    private readonly List<string> _files = [.. s_page.Blocks.Where(block => block.IsPartOfProject).Select(block => block.Text)];
 
     [Fact]
     public void The_test_finds_the_bug_and_passes_after_the_fix()
@@ -24,6 +25,12 @@ public sealed class TutorialTests
     [Trait("Length", "medium")]
     public void The_search_finds_the_bug_and_passes_after_the_fix()
     {
+        // The tests share their working directory, so the examples name the file by its full path.
+        using var folder = new ScratchFolder();
+        var settings = Path.Combine(folder.Path, "cluster.conf");
+        File.WriteAllText(settings, s_page.Blocks.Single(block => block.Language == "hocon").Text);
+        foreach (var file in new[] { WebProgram, Search }) _files[file] = _files[file].Replace("\"cluster.conf\"", $"@\"{settings}\"");
+
         Should.Throw<Exception>(() => RunTest(FaultySeats, Search)).InnerException.ShouldBeOfType<SingleException>();
         RunTest(FixedSeats, Search);
     }

@@ -3,6 +3,7 @@ using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
 using ActorQuorum.TestKit.Searches;
+using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -61,6 +62,22 @@ public sealed class ApplicationTests
         GC.Collect();
         first!.IsAlive.ShouldBeFalse();
     }
+
+    [Fact]
+    public void A_host_with_actors_can_fail_to_start() => Script(cluster =>
+    {
+        var web = cluster.StartApplication("web", args =>
+        {
+            var builder = WebApplication.CreateBuilder(args);
+            builder.Services.AddAkka("shop", _ => { }).AddHostedService<Cancelled>();
+            Should.Throw<OperationCanceledException>(() => builder.Build().Run());
+            return Task.CompletedTask;
+        });
+
+        cluster.RunUntil(() => !web.IsRunning, "Main has returned");
+
+        web.IsCompleted.ShouldBeTrue();
+    });
 
     [Fact]
     public void A_request_keeps_its_body_and_headers() => Script(cluster =>
@@ -203,4 +220,11 @@ public sealed class ApplicationTests
         });
 
     public sealed record Order(string Item);
+
+    public sealed class Cancelled : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken) => throw new OperationCanceledException();
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
 }

@@ -26,6 +26,9 @@ internal static class EscapeGuard
     /// </summary>
     public static bool IsStartOfStream(UserSite site) => site.GoesThrough("Akka.Streams.Implementation.ActorMaterializerImpl");
 
+    /// <summary>Whether the code is in an actor system's <c>Dispose</c>, which blocks until the system has terminated.</summary>
+    public static bool IsDisposalOfActorSystem(UserSite site) => site.Caller == "Akka.Actor.ActorSystem";
+
     /// <summary>
     /// Whether a real timer belongs to a library that only uses it as a long internal timeout, so that it is not reported.
     /// </summary>

@@ -43,6 +43,7 @@ internal sealed class UserActors(UserProcess process)
     };
 
     private readonly HashSet<IRunnable> _streams = [];
+    private readonly List<ActorSystem> _systems = [];
     private UserSite? _lastStreamStart;
 
     /// <summary>Returns the reason why the simulator cannot run this actor ref provider, or null if it can.</summary>
@@ -86,9 +87,17 @@ internal sealed class UserActors(UserProcess process)
         process.IsService = true;
         ActorSystem system = null!;
         process.Process.Run(() => system = create());
+        _systems.Add(system);
         system.EventStream.Subscribe(new LogListener(simulation, system, OnLogged), typeof(LogEvent));
         system.EventStream.Subscribe(new UnhandledFailures(process, system), typeof(UnhandledMessage));
         return system;
+    }
+
+    /// <summary>Returns a task that completes when the next of the running actor systems has terminated.</summary>
+    public Task WhenNextTerminatedAsync()
+    {
+        _systems.RemoveAll(system => system.WhenTerminated.IsCompleted);
+        return _systems.Count == 0 ? Task.CompletedTask : Task.WhenAny(_systems.Select(system => system.WhenTerminated));
     }
 
     /// <summary>

@@ -86,10 +86,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     /// </summary>
     public void Block(Task task)
     {
-        var process = owner.Process;
-        if (!RunNestedSimulation(() => process.IsStopped || (task.IsCompleted && process.PausedUntil <= Simulation.Now), s_maxBlock))
-            owner.Fail(new TimeoutException($"it has waited for the cluster for 10 virtual minutes {UserSite.Here()}"));
-        if (process.IsStopped) throw new OperationCanceledException("the process has ended");
+        if (!TryBlock(task)) throw new OperationCanceledException("the process has ended");
     }
 
     /// <summary>Lets a pool thread that is waiting run after the current step.</summary>
@@ -149,9 +146,10 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
 
     public void OnThrown(Exception error)
     {
-        if (error is ThreadInterruptedException && Host.Blocked.HasInterrupted)
+        if (error is not ThreadInterruptedException || !Host.Blocked.HasInterrupted)
+            Host.Exceptions.Add(new(error, owner.Name, Simulation.Now, HasCrashed));
+        else if (!owner.Process.IsStopped)
             Host.Fail($"{owner.Name} {EscapeGuard.Explain(EscapeKind.BlockingWait, UserSite.Here())}", cause: null);
-        else Host.Exceptions.Add(new(error, owner.Name, Simulation.Now, HasCrashed));
     }
 
     public void OnTimer(StartedTimer timer)
@@ -189,10 +187,26 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
             return;
         }
 
+        // A host that has failed to start disposes its actor system without having stopped it.
+        if (isWait && EscapeGuard.IsDisposalOfActorSystem(site))
+        {
+            if (!TryBlock(owner.Actors.WhenNextTerminatedAsync())) Host.Blocked.Interrupt();
+            return;
+        }
+
         Host.ReportSuspicious($"{owner.Name} {EscapeGuard.Explain(kind, site)}");
 
         // The test has failed, so interrupt the wait, which could otherwise block the simulation forever.
         if (isWait && Host.IsStrict) Host.Blocked.Interrupt();
+    }
+
+    /// <summary>Returns false if the process has ended during the wait.</summary>
+    private bool TryBlock(Task task)
+    {
+        var process = owner.Process;
+        if (!RunNestedSimulation(() => process.IsStopped || (task.IsCompleted && process.PausedUntil <= Simulation.Now), s_maxBlock))
+            owner.Fail(new TimeoutException($"it has waited for the cluster for 10 virtual minutes {UserSite.Here()}"));
+        return !process.IsStopped;
     }
 
     private void Run(Action work)
