@@ -6,7 +6,6 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Journals.PersistenceIds;
 
@@ -19,8 +18,8 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// <item>Wait for the projections that still need the ID's events.</item>
 /// <item>Mark the ID's <see cref="IdRecord"/> as being erased in each cluster, starting with the owner, which also leaves a notice for
 /// each projection.</item>
-/// <item>Delete the snapshots, events, index entries and finally the record in each cluster, ending with the owner. For a repair,
-/// the owner keeps a record that blocks the ID until its import.</item>
+/// <item>Delete the snapshots, events, index entries and finally the record in each cluster, ending with the owner (see
+/// <see cref="IdDataEraser"/>). For a repair, the owner keeps a record that blocks the ID until its import.</item>
 /// <item>Optionally, wait until every member has purged the bytes from its files.</item>
 /// </list>
 /// Because the owner's record is marked first and deleted last, an interrupted erasure leaves an ID that can neither recover nor write
@@ -36,14 +35,10 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     private readonly KeyName _id = KeyName.Of(persistenceId);
     private readonly PersistenceKeys _keys = router.Keys;
     private readonly ErasureBarrier _projections = new(router, persistenceId);
-    private long _events;
-    private long _snapshots;
+    private readonly IdDataEraser _data = new(router.Keys, KeyName.Of(persistenceId));
 
     /// <summary>For a repair, the <see cref="Repair.Tags"/> of the erased events.</summary>
     private long _tags;
-
-    /// <summary>For a repair, the ID's owner, which keeps the ID's record. Otherwise null.</summary>
-    private JournalPart? _repairedIn;
 
     /// <summary>The snapshot store, if it has its own key prefix.</summary>
     public JournalRouter? Snapshots { get; init; }
@@ -76,29 +71,10 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
 
         return new()
         {
-            Events = _events, Snapshots = _snapshots, Clusters = [.. parts.Select(part => part.Name).Distinct()], ErasedAt = erasedAt,
-            HasLeftFiles = waitsForFiles, OvertakenProjections = [.. _projections.Overtaken],
+            Events = _data.Events, Snapshots = _data.Snapshots, Clusters = [.. parts.Select(part => part.Name).Distinct()],
+            ErasedAt = erasedAt, HasLeftFiles = waitsForFiles, OvertakenProjections = [.. _projections.Overtaken],
             ProjectionsWithoutCallback = [.. _projections.WithoutCallback], PendingProjections = [.. _projections.Pending],
         };
-    }
-
-    private static QuorumException CreateConcurrentChangeError(string change) =>
-        new(QuorumError.Refused, $"the ID has {change} during the erasure. Stop its actor and any other erasure, and erase it again");
-
-    /// <summary>
-    /// Returns the upload ID in the keys of a snapshot's chunks, given the snapshot's manifest or the marker of its unfinished upload. A
-    /// corrupt value yields null, so that its chunks stay but the rest is still erased.
-    /// </summary>
-    private static Guid? FindUpload(KeyValue stored, bool isMarker)
-    {
-        try
-        {
-            return isMarker ? new PackedReader(stored).Id() : SnapshotManifest.Decode(stored).Upload;
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
     }
 
     /// <summary>
@@ -116,7 +92,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var parts = await store.RunAsync(snapshotView => eraser.EraseJournalAndSnapshotsAsync(
             snapshotView, searchesIndexes: false, cancellationToken), cancellationToken)
             .AnyContext();
-        _snapshots += eraser._snapshots;
+        _data.Snapshots += eraser._data.Snapshots;
         return [.. await EraseAsync(view, searchesIndexes, cancellationToken).AnyContext(), .. parts];
     }
 
@@ -142,10 +118,11 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         try
         {
             var result = await owner.ChangeAsync(new AnnounceErasureStep(persistenceId, _id, exportedAt), cancellationToken).AnyContext();
-            if (result == ChangeResult.Outdated) throw CreateConcurrentChangeError("stored more events");
+            if (result == ChangeResult.Outdated) throw IdDataEraser.CreateConcurrentChangeError("stored more events");
         }
-        catch (QuorumException e) when (e.Message.Contains(Rejection.MalformedMessage.Error, StringComparison.Ordinal))
+        catch (QuorumException e) when (EtcdErrors.Mentions(e.Message, ErrorCode.Malformed))
         {
+            // Below the feature level of this step, every release rejects it as malformed.
             throw new QuorumException(
                 QuorumError.UpgradeNeeded, $"cluster '{owner.Name}' cannot leave erasure notices. Upgrade all its members to 0.14", e);
         }
@@ -176,11 +153,12 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     {
         if (EraseExternalSnapshotsAsync is { } erase) await erase().AnyContext();
         var chain = view.GetChain(_id).Reverse().ToList();
-        _repairedIn = RequireExportedAsync is null ? null : chain[^1];
-        foreach (var part in chain) await EraseAsync(part, searchesIndexes, cancellationToken).AnyContext();
-        if (_repairedIn is not null
-            && await _repairedIn.ChangeAsync(new AwaitRepairStep(_id, _tags), cancellationToken).AnyContext() != ChangeResult.Done)
-            throw CreateConcurrentChangeError("been erased for good");
+        var repairedIn = RequireExportedAsync is null ? null : chain[^1];
+        foreach (var part in chain)
+            await _data.EraseAsync(part, keepsRecord: part == repairedIn, searchesIndexes, cancellationToken).AnyContext();
+        if (repairedIn is not null
+            && await repairedIn.ChangeAsync(new AwaitRepairStep(_id, _tags), cancellationToken).AnyContext() != ChangeResult.Done)
+            throw IdDataEraser.CreateConcurrentChangeError("been erased for good");
         await ConfirmAsync(view, chain[^1], cancellationToken).AnyContext();
         return chain;
     }
@@ -220,101 +198,5 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     {
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
         await router.ConfirmAsync(view, part, found, cancellationToken).AnyContext();
-    }
-
-    /// <summary>Erases the ID in one cluster. <paramref name="searchesIndexes"/> adds a full scan for orphaned index entries.</summary>
-    private async Task EraseAsync(JournalPart part, bool searchesIndexes, CancellationToken cancellationToken)
-    {
-        var record = await ReadAsync().AnyContext();
-        try
-        {
-            await EraseAsync(part, record, searchesIndexes, cancellationToken).AnyContext();
-        }
-        catch (QuorumException e) when (e.Error == QuorumError.Refused && record.Head is not null)
-        {
-            // If the record is gone, a concurrent erasure finished first. Erase again, because it may not have searched the indexes.
-            record = await ReadAsync().AnyContext();
-            if (record.Head is not null) throw;
-            await EraseAsync(part, record, searchesIndexes, cancellationToken).AnyContext();
-        }
-
-        async Task<(KeyValue? Head, long Revision)> ReadAsync() =>
-            await new StoreReader(part.NonUrgent).GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
-    }
-
-    private async Task EraseAsync(
-        JournalPart part, (KeyValue? Head, long Revision) record, bool searchesIndexes, CancellationToken cancellationToken)
-    {
-        var reader = new StoreReader(part.NonUrgent);
-        var deleter = new EventDeleter(part.NonUrgent, _keys, SendAsync);
-        var (head, revision) = record;
-
-        // The record has lost its erasure mark, so another erasure has finished and the ID is in use again.
-        if (head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..]) throw CreateConcurrentChangeError("begun again");
-
-        // The condition that the ID's record has not changed since it was read. Revision zero means that it does not exist.
-        var unchanged = Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0);
-        await EraseSnapshotsAsync(part, unchanged, cancellationToken).AnyContext();
-
-        // Count the events (key kind 'e') before they are deleted.
-        var (events, _) = await new JournalBrowser(reader, _keys).MeasureAsync('e', _id).AnyContext();
-        try
-        {
-            if (head is not null) await deleter.DeleteAsync(_id, long.MaxValue, cancellationToken).AnyContext();
-        }
-        catch (InvalidDataException)
-        {
-            // The tags of a corrupt record are unknown, so its index entries can be found only by a full search.
-            searchesIndexes = true;
-        }
-
-        await RetainedEvents.EraseAsync(part, _id, revision, cancellationToken).AnyContext();
-        await ErasureBarrier.DeleteStoredHashesAsync(part, cancellationToken).AnyContext();
-        if (searchesIndexes) await new OrphanedIndexEntryEraser(part, _id).EraseAsync(revision, cancellationToken).AnyContext();
-        var last = new TxnRequest
-        {
-            Compare = { unchanged },
-            Success = { Txn.Delete(_keys.Records(_id, 0)), Txn.Delete(_keys.Id(_id)), Txn.Delete(_keys.DeleteMarkerKey(_id)) },
-        };
-        if (part != _repairedIn) last.Success.Add(Txn.Delete(_keys.Head(_id)));
-        _events += events;
-        if (!(await part.NonUrgent.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
-            throw CreateConcurrentChangeError("stored more events");
-
-        async Task SendAsync(DeleteBatch? batch, RecordTrim? trim)
-        {
-            var step = new DeleteEventsStep(_id, CreatedAt: 0, DeleteEventsStep.Erasing) { Batch = batch, Trim = trim };
-            var result = await part.ChangeAsync(step, cancellationToken).AnyContext();
-            if (result != ChangeResult.Done) throw CreateConcurrentChangeError("begun again");
-        }
-    }
-
-    private async Task EraseSnapshotsAsync(JournalPart part, Compare unchanged, CancellationToken cancellationToken)
-    {
-        var reader = new StoreReader(part.NonUrgent);
-
-        // Delete the chunks of an unfinished save first, and then each snapshot (key kind 's').
-        if ((await reader.GetAsync(_keys.Upload(_id), cancellationToken).AnyContext()).Entry is { } marker)
-            await DeleteAsync(marker, FindUpload(marker, isMarker: true)).AnyContext();
-        var manifests = PersistenceKeys.WithPrefix(_keys.Key('s', _id.Span));
-        await foreach (var page in reader.ReadPagesAsync(manifests, 1, cancellationToken).AnyContext())
-        {
-            foreach (var manifest in page)
-            {
-                await DeleteAsync(manifest, FindUpload(manifest, isMarker: false)).AnyContext();
-                _snapshots++;
-            }
-        }
-
-        async Task DeleteAsync(KeyValue stored, Guid? upload)
-        {
-            var txn = new TxnRequest
-            {
-                Compare = { unchanged, Txn.ModifiedAt(stored.Key, stored.ModRevision) }, Success = { Txn.Delete(stored.Key) },
-            };
-            if (upload is { } chunked) txn.Success.Add(Txn.Delete(_keys.Chunks(chunked)));
-            if (!(await part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)
-                throw CreateConcurrentChangeError("changed a snapshot");
-        }
     }
 }

@@ -53,13 +53,13 @@ internal sealed class LostOffsets(JournalRouter journal)
     private async Task<UnknownOffsetException?> FindAsync(int cluster, long offset, CancellationToken stop)
     {
         var part = journal.Current!.Parts[cluster];
-        var queries = new JournalQueries(part.NonUrgent, part.Keys, isLive: false)
+        var metadata = new JournalMetadata(part.NonUrgent, part.Keys, waitsForQuorum: false)
         {
             CheckSliceAssignment = (found, token) => journal.VerifyAsync(part, found, token),
         };
         try
         {
-            await queries.RequireIssuedAsync(offset, stop).AnyContext();
+            await metadata.RequireIssuedAsync(offset, stop).AnyContext();
             return null;
         }
         catch (UnknownOffsetException loss)

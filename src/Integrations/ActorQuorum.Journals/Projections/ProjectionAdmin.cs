@@ -106,7 +106,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     {
         var view = await router.RequireAllAsync(cancellationToken).AnyContext();
         var ends = view.Parts.Select(
-            part => new JournalQueries(part.NonUrgent, part.Keys, isLive: false).ReadOffsetsAsync(cancellationToken));
+            part => new JournalMetadata(part.NonUrgent, part.Keys, waitsForQuorum: false).ReadOffsetsAsync(cancellationToken));
         return new(SliceRange.All, PassedMoves: 0, [.. (await Task.WhenAll(ends).AnyContext()).Select(end => end.Issued.Last)]);
     }
 

@@ -73,7 +73,7 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
             ReadRetainedEvents = (after, last, token) =>
                 new RetainedEvents(part, name).ReadAsync(new(part.NonUrgent), slices, after, last, token),
         };
-        var (issued, _) = await queries.ReadOffsetsAsync(cancellationToken).AnyContext();
+        var (issued, _) = await queries.Metadata.ReadOffsetsAsync(cancellationToken).AnyContext();
         var start = id is null
             ? slot.Positions.Min(next => next.Offset)
             : slot.Positions.Find(next => next.LastSlice >= slices.Last).Offset;

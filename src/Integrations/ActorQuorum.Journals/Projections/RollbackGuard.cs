@@ -109,7 +109,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
             var isSameCluster = (await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext()).RaftId == folder.RaftId;
             if (stored.Contains((cluster, reached)) && isSameCluster) continue;
             var queries = new JournalQueries(part.Unqueued, part.Keys, isLive: false);
-            if (!await queries.HasEventAsync(reached, stop).AnyContext()) return false;
+            if (!await queries.Lookup.HasEventAsync(reached, stop).AnyContext()) return false;
         }
 
         return true;

@@ -143,20 +143,13 @@ internal sealed class IndexMerge(
     {
         var isKnown = unknown.ResumeOffset > 0 || (unknown.PrecedesAllEvents && view.Map is not null);
         var resume = isKnown && !HasReturned ? Position.With(cluster, unknown.ResumeOffset).ToString() : null;
-        if (unknown.IsRepair)
-        {
-            var remedy = resume is null
-                ? "Start again from the offset that you have stored."
-                : $"Rebuild the read model, or remove that ID's data from it and continue from {resume}.";
-            var problem = $"A persistence ID was erased for a repair after the offset {Position}, so its events would be repeated.";
-            return new($"{problem} {remedy}", unknown.Offset, resumeOffset: 0) { ResumeText = resume, Cluster = cluster };
-        }
-
         var advice = "It belongs to another journal, or to events that a restore has lost. Start again without an offset.";
         if (HasReturned) advice = "A restore has lost events. Start again from the offset that you have stored.";
         if (resume is not null)
             advice = $"The reader has seen events that a restore has lost. Rebuild the read model, or continue from {resume}.";
-        var message = $"The cluster '{view.Parts[cluster].Name}' has not issued its part of the offset {Position}. {advice}";
+        var message = unknown.IsRepair
+            ? QueryErrors.DescribeRepair($"{Position}", resume)
+            : $"The cluster '{view.Parts[cluster].Name}' has not issued its part of the offset {Position}. {advice}";
         return new(message, unknown.Offset, resumeOffset: 0) { ResumeText = resume, Cluster = cluster };
     }
 }

@@ -26,7 +26,7 @@ internal sealed class IndexStart(JournalView view, SliceRange slices, Func<Journ
         foreach (var cluster in _clusters)
         {
             var queries = open(view.Parts[cluster]);
-            position = position.With(cluster, await queries.FindFromEndAsync(tag, count, cancellationToken).AnyContext());
+            position = position.With(cluster, await queries.Lookup.FindFromEndAsync(tag, count, cancellationToken).AnyContext());
             if (_clusters.Count == 1) return position;
             var events = new Queue<(long, long)>();
             await foreach (var page in queries.ByTagAsync(tag, position.GetOffset(cluster), cancellationToken).AnyContext())
@@ -53,7 +53,7 @@ internal sealed class IndexStart(JournalView view, SliceRange slices, Func<Journ
         var position = JournalPosition.Start.For(slices);
 
         // Send one request anyway, because a client learns that the journal has gained clusters only from a response.
-        if (view.Map is null) await open(view.Parts[0]).ReadOffsetsAsync(cancellationToken).AnyContext();
+        if (view.Map is null) await open(view.Parts[0]).Metadata.ReadOffsetsAsync(cancellationToken).AnyContext();
         foreach (var cluster in view.Map is null ? [] : _clusters)
         {
             await foreach (var page in open(view.Parts[cluster]).ByTagAsync(tag, 0, cancellationToken).AnyContext())

@@ -144,7 +144,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     }
 
     private Task RequireIssuedAsync(JournalView view, IndexMerge merge, CancellationToken cancellationToken) => merge.RequireIssuedAsync(
-        (part, offset) => (this with { IsLive = false }).Open(view, part).RequireIssuedAsync(offset, cancellationToken));
+        (part, offset) => (this with { IsLive = false }).Open(view, part).Metadata.RequireIssuedAsync(offset, cancellationToken));
 
     private void OpenNewClusters(JournalView view, AsyncPageMerger<IEnumerable<string>> merger, Dictionary<int, JournalPart> opened)
     {

@@ -70,7 +70,7 @@ internal sealed class JournalPart
     public QuorumStore NonUrgent { get; }
 
     /// <summary>Coalesces the reads of the journal's metadata, which every live query repeats after each change.</summary>
-    public CoalescedRead SharedMetadataRead => field ??= new(NonUrgent, JournalQueries.GetMetadataRange(Keys));
+    public CoalescedRead SharedMetadataRead => field ??= new(NonUrgent, JournalMetadata.GetRange(Keys));
 
     /// <summary>The store for health checks and changes of the map, which must not wait behind a burst of requests.</summary>
     public QuorumStore Unqueued { get; }

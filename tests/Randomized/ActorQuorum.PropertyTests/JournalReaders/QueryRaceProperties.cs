@@ -91,7 +91,7 @@ internal sealed class QueryRaceProperties(Random random)
         _node.BeforeRead = _ => readsLeft-- == 0 ? _node.WriteAsync("b", 1, count: 1) : Task.CompletedTask;
         (await ReadEndAsync()).ShouldBeOneOf(before, await ReadEndAsync());
 
-        async Task<long> ReadEndAsync() => (await _node.Queries.ReadOffsetsAsync(default)).Issued.Last;
+        async Task<long> ReadEndAsync() => (await _node.Queries.Metadata.ReadOffsetsAsync(default)).Issued.Last;
     }
 
     private async Task ListIdsAsync()

@@ -101,7 +101,7 @@ public sealed class OffsetTests
         await _fixture.WriteAsync("a", 1, 20);
         await _fixture.Store.DeleteAsync(TestEvents.Keys.Record(KeyName.Of("a"), 20).Memory);
 
-        (await _fixture.ReadAsync(await _fixture.Queries.FindFromEndAsync("t", 2, default)))[0].Event.SequenceNr.ShouldBe(18);
+        (await _fixture.ReadAsync(await _fixture.Queries.Lookup.FindFromEndAsync("t", 2, default)))[0].Event.SequenceNr.ShouldBe(18);
     }
 
     [Fact]
@@ -157,7 +157,7 @@ public sealed class OffsetTests
         var all = await _fixture.ReadAsync();
         all.Select(found => found.PersistenceId).SequenceEqual(ids.SelectMany(id => Enumerable.Repeat(id, 500))).ShouldBeTrue();
         foreach (var count in new[] { 1, 500, 1001, int.MaxValue })
-            (await _fixture.ReadAsync(await _fixture.Queries.FindFromEndAsync("t", count, default)))[0].Offset
+            (await _fixture.ReadAsync(await _fixture.Queries.Lookup.FindFromEndAsync("t", count, default)))[0].Offset
                 .ShouldBe(all.TakeLast(count).First().Offset);
     }
 }

@@ -1,10 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using ActorQuorum.Commands;
-using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Query;
-using Akka.Streams;
 using Akka.Streams.Dsl;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
@@ -15,7 +12,7 @@ namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 /// </summary>
 /// <remarks>
 /// <list type="number">
-/// <item>List the persistence IDs, and check that the source reports tags.</item>
+/// <item>List the persistence IDs, and check that the source reports tags (see <see cref="CopyPreflight"/>).</item>
 /// <item>For each ID, read the target's highest sequence number, and check that the event at that number matches the source.</item>
 /// <item>Copy the missing events in the source's global order.</item>
 /// <item>For each ID, copy the remaining events and the snapshots, repeat the source's deletions, and compare all events.</item>
@@ -31,14 +28,13 @@ internal sealed class CopyRun
     /// </summary>
     private const string Placeholder = "This event stands for deleted ones.";
 
-    private readonly ExtendedActorSystem _system;
     private readonly JournalCopyOptions _options;
     private readonly CopyProgressTracker _progress;
     private readonly CopyProjectionGuard _projections;
     private readonly CopySide _from;
     private readonly CopySide _to;
     private readonly CopySource _source;
-    private readonly PayloadVerifier _verifier;
+    private readonly CopyVerifier _verifier;
     private readonly ParallelOptions _parallel;
 
     /// <summary>The highest sequence number of each persistence ID in the target, after which the copy continues.</summary>
@@ -52,22 +48,22 @@ internal sealed class CopyRun
         CancellationToken stop)
     {
         _projections = projections;
-        _system = systems.Events;
-        _verifier = new(systems);
         _options = options;
         _progress = progress;
         _from = new(systems, options.From, stop);
         _to = new(systems, options.To, stop);
         _source = new(_from, [.. options.Skip?.Distinct() ?? []], systems);
+        _verifier = new(_from, _to, new(systems));
         _parallel = new() { MaxDegreeOfParallelism = ConcurrentIds, CancellationToken = stop };
     }
 
     public async Task<JournalCopyProgress> RunAsync()
     {
-        var ids = await ListIdsAsync().ConfigureAwait(false);
+        var preflight = new CopyPreflight(_options, _from, _to, _source);
+        var ids = await preflight.ListIdsAsync().ConfigureAwait(false);
         var skipped = await _source.FindSkippedAsync().ConfigureAwait(false);
         _progress.Count(counts => counts with { PersistenceIds = ids.Count, Skipped = skipped.Count > 0 ? skipped : counts.Skipped });
-        if (!_options.AcceptedLosses.HasFlag(JournalCopyLosses.Tags)) await RequireTagsAsync(ids).ConfigureAwait(false);
+        if (!_options.AcceptedLosses.HasFlag(JournalCopyLosses.Tags)) await preflight.RequireTagsAsync(ids).ConfigureAwait(false);
         await Parallel.ForEachAsync(ids, _parallel, (id, _) => FindStartAsync(id)).ConfigureAwait(false);
         await CopyInOrderAsync().ConfigureAwait(false);
         await Parallel.ForEachAsync(_copied.Keys, _parallel, (id, _) => CompleteAsync(id)).ConfigureAwait(false);
@@ -81,61 +77,6 @@ internal sealed class CopyRun
     }
 
     /// <summary>
-    /// Throws if the source has events, but may be hiding their tags. This runs before the first write, because a later run cannot add tags
-    /// to the target's events.
-    /// </summary>
-    private async Task RequireTagsAsync(HashSet<string> ids)
-    {
-        if (_from.IsKnownToReportTags) return;
-        var hasEvents = false;
-        foreach (var id in ids)
-        {
-            var highest = await _from.ReadHighestAsync(id).ConfigureAwait(false);
-            await foreach (var next in ReadAllAsync(id, 1, highest).ConfigureAwait(false))
-            {
-                if (next.Tags.Length > 0) return;
-                hasEvents = true;
-            }
-        }
-
-        if (!hasEvents) return;
-        throw new InvalidDataException(
-            $"{_options.From.ReadJournal ?? _from.Name} reports no tags, so the copy would lose any tags that the events have. "
-            + "Set From.ReadJournal to a read journal that reports them. "
-            + "If you use no tags or do not need them, add JournalCopyLosses.Tags to AcceptedLosses.");
-    }
-
-    private async Task<HashSet<string>> ListIdsAsync()
-    {
-        // Read a dummy ID on both sides, so that both journals have started before any query runs.
-        await _from.ReadHighestAsync(CopySide.ProbePersistenceId).ConfigureAwait(false);
-        await _to.ReadHighestAsync(CopySide.ProbePersistenceId).ConfigureAwait(false);
-        HashSet<string> ids = [.. _options.PersistenceIds ?? (_from.ListsAllIds ? [] : throw new ArgumentException(
-            $"{_from.Name} may not list persistence IDs that have only snapshots, or whose events are all deleted. "
-            + "Set PersistenceIds to the IDs in its tables, or to an empty list if there are no such IDs."))];
-        if (_from.Queries is ICurrentPersistenceIdsQuery query)
-            await foreach (var id in Read(query.CurrentPersistenceIds()))
-                ids.Add(id);
-
-        // Add the IDs that have snapshots in the source. For an ID of over 64 bytes, ActorQuorum's snapshot keys contain only a hash, which
-        // cannot be turned back into the ID. Fail unless that hash matches an ID that is already listed.
-        var hashes = ids.Select(KeyName.Of).Where(name => name.IsHashed).Select(name => Convert.ToHexString(name.Span)).ToHashSet();
-        await foreach (var name in (_from.SnapshotIds ?? AsyncEnumerable.Empty<KeyName>()).ConfigureAwait(false))
-        {
-            if (name.Text is { } id) ids.Add(id);
-            else if (!hashes.Contains(Convert.ToHexString(name.Span)))
-                throw new ArgumentException("An ID of over 64 bytes has only snapshots, which store its hash. Add it to PersistenceIds.");
-        }
-
-        // Add the IDs that have only snapshots in the target. The source may have deleted those snapshots since the last run, and the
-        // verification must report that difference.
-        await foreach (var name in (_to.SnapshotIds ?? AsyncEnumerable.Empty<KeyName>()).ConfigureAwait(false))
-            if (name.Text is { } id && await _to.ReadHighestAsync(id).ConfigureAwait(false) == 0)
-                ids.Add(id);
-        return ids;
-    }
-
-    /// <summary>
     /// Finds where to resume a persistence ID, and checks that the target's last event is a copy of the source's before anything is
     /// appended.
     /// </summary>
@@ -143,9 +84,10 @@ internal sealed class CopyRun
     {
         var highest = _copied[id] = await _to.ReadHighestAsync(id).ConfigureAwait(false);
         if (highest == 0) return;
-        if (highest > await _from.ReadHighestAsync(id).ConfigureAwait(false)) throw Differs(id, $"only the target has event {highest}");
+        if (highest > await _from.ReadHighestAsync(id).ConfigureAwait(false))
+            throw _verifier.Differs(id, $"only the target has event {highest}");
         var expected = await _source.ReadAsync(id, highest, highest).ConfigureAwait(false);
-        if (expected.Count > 0) Compare(id, expected, await _to.ReadAsync(id, highest, highest).ConfigureAwait(false));
+        if (expected.Count > 0) _verifier.Compare(id, expected, await _to.ReadAsync(id, highest, highest).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -156,7 +98,7 @@ internal sealed class CopyRun
     {
         if (_from.Queries is not ICurrentAllEventsQuery query) return;
         var order = query.CurrentAllEvents(Offset.NoOffset()).Select(found => (Id: found.PersistenceId, found.SequenceNr));
-        await using var pages = Read(order.Grouped(CopySide.PageEvents)).GetAsyncEnumerator();
+        await using var pages = _from.RunQuery(order.Grouped(CopySide.PageEvents)).GetAsyncEnumerator();
         while (await MoveNextAsync(pages).ConfigureAwait(false))
         {
             var page = pages.Current;
@@ -166,7 +108,7 @@ internal sealed class CopyRun
             {
                 var (id, (to, found)) = pair;
                 if (!_copied.ContainsKey(id)) await FindStartAsync(id).ConfigureAwait(false);
-                await foreach (var next in ReadAllAsync(id, _copied[id] + 1, to).ConfigureAwait(false)) found.Enqueue(next);
+                await foreach (var next in _source.ReadAllAsync(id, _copied[id] + 1, to).ConfigureAwait(false)) found.Enqueue(next);
             }).ConfigureAwait(false);
 
             // The events were read per ID, so interleave them again in the query's order.
@@ -193,22 +135,13 @@ internal sealed class CopyRun
             foreach (var (id, copied) in _copied)
             {
                 var highest = await _from.ReadHighestAsync(id).ConfigureAwait(false);
-                await ReadAllAsync(id, copied + 1, highest).CountAsync().ConfigureAwait(false);
+                await _source.ReadAllAsync(id, copied + 1, highest).CountAsync().ConfigureAwait(false);
             }
 
             throw new InvalidDataException(
                 $"{_options.From.ReadJournal} cannot list all events. If it fails at a skipped event, delete that event in the source, "
                 + $"or set From.ReadJournal to null, and accept the loss of the tags and of the order between IDs. {e.Message}",
                 e);
-        }
-    }
-
-    private async IAsyncEnumerable<CopiedEvent> ReadAllAsync(string id, long from, long to)
-    {
-        while (from <= to && await _source.ReadAsync(id, from, to).ConfigureAwait(false) is [.., var last] page)
-        {
-            foreach (var next in page) yield return next;
-            from = last.Event.SequenceNr + 1;
         }
     }
 
@@ -248,7 +181,7 @@ internal sealed class CopyRun
         {
             if (from > 1) page = await _source.ReadAsync(id, from, highest).ConfigureAwait(false);
             var to = page is [.., var last] ? last.Event.SequenceNr : highest;
-            var changed = Compare(id, page, await _to.ReadAsync(id, from, to).ConfigureAwait(false));
+            var changed = _verifier.Compare(id, page, await _to.ReadAsync(id, from, to).ConfigureAwait(false));
             _progress.Count(counts => counts with
             {
                 VerifiedEvents = counts.VerifiedEvents + page.Count, ChangedTimestamps = counts.ChangedTimestamps + changed,
@@ -260,7 +193,7 @@ internal sealed class CopyRun
         // If the user has skipped the last event, the target ends at the last one that was copied.
         var expected = isLastEventSkipped ? _copied[id] : highest;
         if (await _to.ReadHighestAsync(id).ConfigureAwait(false) is var stored && stored != expected)
-            throw Differs(id, $"the highest sequence number is {stored} instead of {expected}");
+            throw _verifier.Differs(id, $"the highest sequence number is {stored} instead of {expected}");
         _progress.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
     }
 
@@ -273,26 +206,23 @@ internal sealed class CopyRun
         {
             to = snapshot.Metadata.SequenceNr;
             var stored = await _to.LoadAsync(id, to).ConfigureAwait(false);
-            if (!IsCopy(stored))
+            if (!_verifier.IsCopy(snapshot, stored))
             {
                 await _to.SaveAsync(snapshot).ConfigureAwait(false);
                 _progress.Count(counts => counts with { CopiedSnapshots = counts.CopiedSnapshots + 1 });
                 stored = await _to.LoadAsync(id, to).ConfigureAwait(false);
-                if (!IsCopy(stored)) throw Differs(id, $"snapshot {to} is not the same");
+                if (!_verifier.IsCopy(snapshot, stored)) throw _verifier.Differs(id, $"snapshot {to} is not the same");
             }
 
             if (stored!.Metadata.Timestamp != snapshot.Metadata.Timestamp)
                 _progress.Count(counts => counts with { ChangedTimestamps = counts.ChangedTimestamps + 1 });
-
-            bool IsCopy(SelectedSnapshot? other) =>
-                other?.Metadata.SequenceNr == to && _verifier.Compare(snapshot.Snapshot, other.Snapshot) is null;
         }
 
         // Fail if the target has a newer snapshot than the source, because an actor would recover from it. It is not deleted, because it
         // may be the only copy.
         var newest = (await _source.LoadAsync(id, long.MaxValue).ConfigureAwait(false))?.Metadata.SequenceNr ?? -1;
         if (await _to.LoadAsync(id, long.MaxValue).ConfigureAwait(false) is { Metadata.SequenceNr: var last } && last > newest)
-            throw Differs(id, $"only the target has snapshot {last}. Delete it there if the source has deleted it");
+            throw _verifier.Differs(id, $"only the target has snapshot {last}. Delete it there if the source has deleted it");
         return newest;
     }
 
@@ -306,34 +236,4 @@ internal sealed class CopyRun
         foreach (var (next, _) in events) _copied[next.PersistenceId] = next.SequenceNr;
         _progress.Count(counts => counts with { CopiedEvents = counts.CopiedEvents + events.Count });
     }
-
-    /// <summary>Compares two pages of events. Returns the number of changed timestamps, and throws for any other difference.</summary>
-    private int Compare(string id, List<CopiedEvent> expected, List<CopiedEvent> actual)
-    {
-        foreach (var ((source, tags), (target, storedTags)) in expected.Zip(actual))
-        {
-            if (source.SequenceNr != target.SequenceNr)
-                throw OnlyOneHas(id, Math.Min(source.SequenceNr, target.SequenceNr), isInSource: source.SequenceNr < target.SequenceNr);
-            var part = !PayloadVerifier.IsSameManifest(source.Manifest ?? "", target.Manifest ?? "") ? "the manifest"
-                : _to.ReadsTags && !tags.SequenceEqual(storedTags) ? "a tag"
-                : _verifier.Compare(source.Payload, target.Payload);
-            if (part is not null) throw Differs(id, $"{part} of event {source.SequenceNr} is not the same");
-        }
-
-        if ((expected.Skip(actual.Count).FirstOrDefault() ?? actual.Skip(expected.Count).FirstOrDefault()) is { } unmatched)
-            throw OnlyOneHas(id, unmatched.Event.SequenceNr, isInSource: expected.Count > actual.Count);
-        return expected.Zip(actual).Count(pair => pair.First.Event.Timestamp is not 0 and var time && time != pair.Second.Event.Timestamp);
-    }
-
-    private InvalidDataException OnlyOneHas(string id, long sequenceNr, bool isInSource) =>
-        Differs(id, $"only the {(isInSource ? "source" : "target")} has event {sequenceNr}");
-
-    private InvalidDataException Differs(string id, string how) => new(
-        $"'{id}' differs between {_from.Name} and {_to.Name}: {how}. "
-        + "Stop the actors that write to either one, and copy again. "
-        + "Use an empty target if it has events of its own, or a copy with another Skip. "
-        + "If the target was copied from objects, set CopiesObjects, and check that the target stores all their fields.");
-
-    private ConfiguredCancelableAsyncEnumerable<T> Read<T>(Source<T, Akka.NotUsed> source) =>
-        source.RunAsAsyncEnumerable(_system.Materializer()).WithCancellation(_parallel.CancellationToken).ConfigureAwait(false);
 }

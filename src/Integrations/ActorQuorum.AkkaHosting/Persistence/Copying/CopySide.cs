@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.AkkaHosting.Persistence.Journal;
 using ActorQuorum.Commands;
@@ -154,6 +155,9 @@ internal sealed class CopySide
             done += run.Count;
         }
     }
+
+    public ConfiguredCancelableAsyncEnumerable<T> RunQuery<T>(Source<T, Akka.NotUsed> query) =>
+        query.RunAsAsyncEnumerable(_system.Materializer()).WithCancellation(_cancellation).ConfigureAwait(false);
 
     public Task DeleteAsync(string id, long to) =>
         CopyErrors.AddContextAsync(

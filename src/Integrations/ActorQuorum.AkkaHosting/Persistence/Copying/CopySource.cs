@@ -45,6 +45,15 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
         return [];
     }
 
+    public async IAsyncEnumerable<CopiedEvent> ReadAllAsync(string id, long from, long to)
+    {
+        while (from <= to && await ReadAsync(id, from, to).ConfigureAwait(false) is [.., var last] page)
+        {
+            foreach (var next in page) yield return next;
+            from = last.Event.SequenceNr + 1;
+        }
+    }
+
     /// <summary>Returns the newest snapshot up to a sequence number, or null.</summary>
     public async Task<SelectedSnapshot?> LoadAsync(string id, long to)
     {
