@@ -6,8 +6,8 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that lose events of Akka.Persistence, or hide them from a projection.</summary>
 public sealed class JournalBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Append = "src/ActorQuorum/StateMachine/Journal/AppendApplier.cs";
-    private const string Offsets = "src/ActorQuorum/StateMachine/Journal/OffsetIssuer.cs";
+    private const string Append = "src/ActorQuorum/StateMachine/Journal/Events/AppendApplier.cs";
+    private const string Offsets = "src/ActorQuorum/StateMachine/Journal/Offsets/OffsetIssuer.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

@@ -12,13 +12,13 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        Bug("sealed slice takes an append", new Edit(Appends + "AppendApplier.cs", "!share.Owns(slice)", "slice < 0")),
+        Bug("sealed slice takes an append", new Edit(Appends + "Events/AppendApplier.cs", "!share.Owns(slice)", "slice < 0")),
         Bug("new cluster trusts a writer's head",
-            new Edit(Appends + "AppendApplier.cs", "record.IsContinuation ? AppendResult.Stored", "slice >= 0 ? AppendResult.Stored")),
-        Bug("restored cluster takes an append", new Edit(Appends + "AppendApplier.cs",
+            new Edit(Appends + "Events/AppendApplier.cs", "record.IsContinuation ? AppendResult.Stored", "slice >= 0 ? AppendResult.Stored")),
+        Bug("restored cluster takes an append", new Edit(Appends + "Events/AppendApplier.cs",
             "share.RaftId != batch.ClusterId", "share.Version < 0")),
-        Bug("seal forgets the cluster's data", new Edit(Appends + "MapChange.cs", "leavesData: hasData ||", "leavesData:")),
-        Bug("old plugin reads a sealed head", new Edit(Appends + "JournalRoutingGuard.cs", "range.Revision == 0", "range.Revision > 0")),
+        Bug("seal forgets the cluster's data", new Edit(Appends + "Sharding/MapChange.cs", "leavesData: hasData ||", "leavesData:")),
+        Bug("old plugin reads a sealed head", new Edit(Appends + "Sharding/JournalRoutingGuard.cs", "range.Revision == 0", "range.Revision > 0")),
         Bug("reader keeps an old map",
             new Edit(Slicing + "ConfirmedReads.cs", "if (isCheckedByCluster) request.Revision", "if (request.Limit < 0) request.Revision"),
             new Edit(Slicing + "ConfirmedReads.cs", "current?.Token == share.Token ?", "current is not null ?")),
@@ -26,7 +26,7 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
                 "_caughtUp.Contains(move.From)", "move.From >= 0")),
         Bug("recovery passes over lost events",
             new Edit(Slicing + "ChainReader.cs", "is { } problem && !ToleratesHoles", "is { } problem && to < 0")),
-        Bug("shared key keeps an erased id", new Edit(Appends + "DeleteBatch.cs", "if (canErase &&", "if (revision < 0 &&")),
+        Bug("shared key keeps an erased id", new Edit(Appends + "Events/DeleteBatch.cs", "if (canErase &&", "if (revision < 0 &&")),
         Bug("purge leaves the value files",
             new Edit(Node + "Actors/Maintenance/FilePurger.cs", "number => number <= old.LastNumber", "number => number < 0")),
     ];

@@ -30,7 +30,7 @@ public sealed class JournalOperatorBugs(ITestOutputHelper output) : KnownBugs(ou
             new Edit(Journals + "PersistenceIds/IdRecovery.cs",
                 "record.NeedsSnapshot && _actor.HasRequestedSnapshot", "record.Head < 0 && _actor.HasRequestedSnapshot")),
         Bug("append follows any writer",
-            new Edit(Appends + "AppendApplier.cs", "isBehind || leavesHole || hasOtherWriter", "isBehind || leavesHole")),
+            new Edit(Appends + "Events/AppendApplier.cs", "isBehind || leavesHole || hasOtherWriter", "isBehind || leavesHole")),
         Bug("move settles without the records",
             new Edit(Journals + "ScaleOut/RecordMover.cs", "if (id.IsValid && slices.Contains", "if (!id.IsValid && slices.Contains")),
         Bug("import lacks the snapshots",
@@ -40,10 +40,10 @@ public sealed class JournalOperatorBugs(ITestOutputHelper output) : KnownBugs(ou
         Bug("text to resume from has the returned position",
             new Edit(Journals + "Querying/IndexMerge.cs", "isKnown && !HasReturned", "isKnown")),
         Bug("worker begins at its furthest position",
-            new Edit(Journals + "Projections/SlicePositions.cs",
+            new Edit(Journals + "Projections/Offsets/SlicePositions.cs",
                 "positions.Min(position => position.GetOffset", "positions.Max(position => position.GetOffset")),
         Bug("replaced worker stores its batch",
-            new Edit(Journals + "Projections/WorkerOffsets.cs", "writes.WhenUnchanged(_key, _revision).Put", "writes.Put")),
+            new Edit(Journals + "Projections/Offsets/WorkerOffsets.cs", "writes.WhenUnchanged(_key, _revision).Put", "writes.Put")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);
