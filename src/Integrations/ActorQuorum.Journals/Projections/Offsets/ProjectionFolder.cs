@@ -254,7 +254,8 @@ internal sealed class ProjectionFolder
         {
             var stored = await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext();
             if (stored.RaftId != RaftId) continue;
-            var (issued, _) = await new JournalMetadata(part.Unqueued, part.Keys, waitsForQuorum: false).ReadOffsetsAsync(stop).AnyContext();
+            var metadata = new JournalMetadata(part.Unqueued, part.Keys, waitsForQuorum: false);
+            var (issued, _) = await metadata.ReadOffsetsAsync(stop).AnyContext();
 
             // Each restore starts a new era (a separate range of offsets), so several eras show an earlier restore. An era with marker zero
             // only holds the writes of plain transactions, and does not count.
