@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        proofs: [raft, constant sick, journal, client, storm hosts, coverage fresh, bugs, fuzz aot, akka bank growth, pressure]
+        proofs: [raft, constant sick, journal, client, storm hosts, coverage fresh, bugs, fuzz aot, akka bank growth, sql, pressure]
     runs-on: ubuntu-latest
     timeout-minutes: 240
     steps:
@@ -28,6 +28,8 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 11.0.x
+      - if: matrix.proofs == 'sql'
+        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends postgresql
       # The proofs with real processes make their own namespaces.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: pwsh build.ps1 prove ${{ matrix.proofs }} "seed=$((GITHUB_RUN_NUMBER * 2003))"
