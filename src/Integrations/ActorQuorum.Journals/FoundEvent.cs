@@ -20,4 +20,7 @@ internal readonly record struct FoundEvent(long Offset, string PersistenceId, St
     public bool IsNotice { get; init; }
 
     public string OffsetText => Position?.ToString() ?? Offset.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>Whether a query for a tag, or for all events if it is null, returns this. A corrupt event may have had any tag.</summary>
+    public bool HasTag(string? tag) => tag is null || IsNotice || Event.Tags.Contains(tag) || Event.Corruption is not null;
 }

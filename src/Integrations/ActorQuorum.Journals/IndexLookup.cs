@@ -10,9 +10,6 @@ internal sealed class IndexLookup(StoreReader reader, PersistenceKeys keys, Jour
     /// <summary>The number of event records that an index query reads concurrently.</summary>
     public const int MaxRecordReads = 32;
 
-    public static bool HasTag(FoundEvent found, string? tag) =>
-        tag is null || found.IsNotice || found.Event.Tags.Contains(tag) || found.Event.Corruption is not null;
-
     public ByteString GetIndex(string? tag) => tag is null ? keys.AllIndex : keys.TagIndex(tag);
 
     /// <summary>Returns no events if the record belongs to other slices, or was deleted after the index was read.</summary>
@@ -77,7 +74,7 @@ internal sealed class IndexLookup(StoreReader reader, PersistenceKeys keys, Jour
         foreach (var group in last.Reverse().Chunk(MaxRecordReads))
         {
             var records = await Task.WhenAll(group.Select(entry => ReadAsync(entry, cancellationToken))).AnyContext();
-            foreach (var found in records.SelectMany(Enumerable.Reverse).Where(found => HasTag(found, tag)))
+            foreach (var found in records.SelectMany(Enumerable.Reverse).Where(found => found.HasTag(tag)))
                 if (--nth == 0)
                     return found.Offset;
         }

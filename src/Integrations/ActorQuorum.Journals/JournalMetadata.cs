@@ -12,16 +12,16 @@ internal sealed class JournalMetadata(QuorumStore store, PersistenceKeys keys, b
     private readonly StoreReader _reader = new(store, waitsForQuorum);
 
     /// <summary>Coalesces the reads of the metadata with those of other queries. Null if this query reads it itself.</summary>
-    public CoalescedRead? SharedRead { get; init; }
+    public CoalescedRead? SharedRead { get; set; }
 
     /// <summary>
     /// Validates each response for the metadata, which includes the slices that are assigned to the cluster. It throws if the query must
     /// not continue.
     /// </summary>
-    public Func<RangeResponse, CancellationToken, Task>? CheckSliceAssignment { get; init; }
+    public Func<RangeResponse, CancellationToken, Task>? CheckSliceAssignment { get; set; }
 
-    /// <summary>Whether the repairs are decoded. Otherwise their list is empty.</summary>
-    public bool ReadsRepairs { get; init; }
+    /// <summary>Which repairs an index query must not pass. If there are none, the stored repairs are not decoded.</summary>
+    public RepairCheck Repairs { get; set; }
 
     /// <summary>Returns the key range of the metadata: the eras, the repairs, the last write and the cluster's slice assignment.</summary>
     public static KeyInterval GetRange(PersistenceKeys keys) => new(keys.Eras.Memory, keys.Map.Memory);
@@ -69,7 +69,7 @@ internal sealed class JournalMetadata(QuorumStore store, PersistenceKeys keys, b
         // An append has started a new epoch between the two reads. Combining it with the older last write would yield offsets that were
         // never issued, so read both again.
         if (epoch.Start > revision) return await ReadOffsetsAndRepairsAsync(cancellationToken).AnyContext();
-        var repairs = ReadsRepairs ? found.Kvs.FirstOrDefault(entry => entry.Key == keys.Repairs) : null;
+        var repairs = Repairs == RepairCheck.None ? null : found.Kvs.FirstOrDefault(entry => entry.Key == keys.Repairs);
         var issued = IssuedOffsets.Decode(keys, eras.Value.Span, last.Value.Span, last.ModRevision, epoch);
         return (issued, revision, Repair.DecodeAll(keys, repairs is null ? default : repairs.Value.Span));
     }

@@ -33,12 +33,6 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>Restricts the results to these slices (hash partitions of the persistence IDs).</summary>
     public SliceRange Slices { get; init; } = SliceRange.All;
 
-    /// <inheritdoc cref="JournalMetadata.SharedRead"/>
-    public CoalescedRead? SharedMetadataRead { get; init; }
-
-    /// <inheritdoc cref="JournalMetadata.CheckSliceAssignment"/>
-    public Func<RangeResponse, CancellationToken, Task>? CheckSliceAssignment { get; init; }
-
     /// <summary>Whether an index query returns an empty page each time it has caught up with the stored events.</summary>
     public bool ReportsCatchingUp { get; init; }
 
@@ -60,19 +54,13 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>Ends the wait of a live index query, because something other than its index has changed.</summary>
     public WakeSignal? Wake { get; init; }
 
-    /// <summary>Which repairs an index query must not pass.</summary>
-    public RepairCheck Repairs { get; init; }
-
     /// <summary>
     /// A sequence number that the persistence ID of <see cref="ByPersistenceIdAsync"/> is known to have reached, possibly in another
     /// cluster. A lower stored number means that the ID was erased.
     /// </summary>
     public long KnownHighest { get; set; }
 
-    public JournalMetadata Metadata => field ??= new(store, keys, isLive)
-    {
-        SharedRead = SharedMetadataRead, CheckSliceAssignment = CheckSliceAssignment, ReadsRepairs = Repairs != RepairCheck.None,
-    };
+    public JournalMetadata Metadata { get; } = new(store, keys, waitsForQuorum: isLive);
 
     public IndexLookup Lookup => field ??= new(_reader, keys, Metadata, Slices);
 
@@ -142,7 +130,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         long? knownRollback = null;
 
         // The repairs up to this offset cannot repeat an event that the reader has seen.
-        long? harmlessTo = Repairs == RepairCheck.AfterOffset ? start : null;
+        long? harmlessTo = Metadata.Repairs == RepairCheck.AfterOffset ? start : null;
         while (true)
         {
             var woken = Wake?.Token ?? default;
@@ -202,7 +190,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             if (ReadRetainedEvents is { } read && last > scannedOffset && await read(scannedOffset, last, cancellationToken)
                 .AnyContext() is { Count: > 0 } retained)
                 events = [.. retained.UnionBy(events, found => found.Offset).OrderBy(found => found.Offset)];
-            events.RemoveAll(found => found.Offset <= offset || !IndexLookup.HasTag(found, tag) || (repair != 0 && found.Offset > repair));
+            events.RemoveAll(found => found.Offset <= offset || !found.HasTag(tag) || (repair != 0 && found.Offset > repair));
             scannedOffset = Math.Max(scannedOffset, last);
             if (events.Count > 0) offset = events[^1].Offset;
             return events;

@@ -45,7 +45,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// <inheritdoc cref="JournalQueries.Wake"/>
     public WakeSignal? Wake { get; init; }
 
-    /// <inheritdoc cref="JournalQueries.Repairs"/>
+    /// <inheritdoc cref="JournalMetadata.Repairs"/>
     public RepairCheck Repairs { get; init; }
 
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
@@ -156,8 +156,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
             {
                 var queries = new JournalQueries(part.NonUrgent, Router.Keys, IsLive)
                 {
-                    Slices = Slices, CheckSliceAssignment = (found, token) =>
-                        RetryAsync(() => Router.VerifyAsync(part, found, token), token),
+                    Slices = Slices,
+                    Metadata = { CheckSliceAssignment = (found, token) => RetryAsync(() => Router.VerifyAsync(part, found, token), token) },
                 };
                 merger.Add(cluster, queries.PersistenceIdsAsync);
             }
@@ -180,10 +180,13 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         ChangeSeen = ChangeSeen,
         PageEvents = PageEvents,
         Wake = Wake,
-        Repairs = Repairs,
         ReadRetainedEvents = ReadRetainedEvents is { } read ? (after, last, token) => read(part, after, last, token) : null,
-        SharedMetadataRead = isLive ?? IsLive ? part.SharedMetadataRead : null,
-        CheckSliceAssignment = (found, token) => RetryAsync(() => Router.ConfirmAsync(view, part, found, token), token),
+        Metadata =
+        {
+            Repairs = Repairs,
+            SharedRead = isLive ?? IsLive ? part.SharedMetadataRead : null,
+            CheckSliceAssignment = (found, token) => RetryAsync(() => Router.ConfirmAsync(view, part, found, token), token),
+        },
     };
 
     private async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
