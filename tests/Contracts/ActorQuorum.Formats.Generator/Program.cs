@@ -1,11 +1,12 @@
 using ActorQuorum.Formats.Generator.Builds;
+using ActorQuorum.Formats.Generator.Repairs;
 using ActorQuorum.Formats.Generator.Scenarios;
 
 const string Usage = """
     usage: dotnet run --project tests/Contracts/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
       The scenarios are single, cluster, restore, lease, retry, batch, import, value, index, layer, transfer, journal, journal-clusters,
-      projection, give-up and vote. By default, all these run.
+      journal-restore, projection, repair, give-up and vote. By default, all these run.
       The scenario processor needs a build of samples/ReplicatedCounter as PROGRAM.
 
     usage: dotnet run --project tests/Contracts/ActorQuorum.Formats.Generator -- release CHECKOUT COMMIT
@@ -38,7 +39,9 @@ Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
     ["transfer"] = TransferScenario.RunAsync,
     ["journal"] = JournalScenario.RunAsync,
     ["journal-clusters"] = JournalClusterScenario.RunAsync,
+    ["journal-restore"] = JournalClusterScenario.RunRestoreAsync,
     ["projection"] = ProjectionScenario.RunAsync,
+    ["repair"] = RepairScenario.RunAsync,
     ["give-up"] = GiveUpScenario.RunAsync,
     ["vote"] = VoteScenario.RunAsync,
     [ProcessorScenario.Name] = ProcessorScenario.RunAsync,

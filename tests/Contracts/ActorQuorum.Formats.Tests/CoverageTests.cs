@@ -8,6 +8,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Durability.Wal;
 using ActorQuorum.Formats.Tests.Harness;
 using ActorQuorum.Platform.LocalFiles;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.Voting.Epochs;
@@ -52,6 +53,8 @@ public sealed class CoverageTests
         .. Enum.GetValues<PositionKind>().Select(kind => $"position {kind}"),
         .. Enum.GetValues<EntryKind>().Select(kind => $"entry {kind}"),
         .. Enum.GetValues<CommandKind>().Except(s_queries).Select(kind => $"command {kind}"),
+        .. typeof(IJournalStep).Assembly.GetTypes().Where(type => type.IsClass && type.IsAssignableTo(typeof(IJournalStep)))
+            .Select(type => $"journal step {type.Name}"),
         .. Enumerable.Range(0, 256).Where(IsCommandFormat).Select(format => $"command format {format}"),
         "command format 4", "command format 5", "idempotency key",
     ];
@@ -96,8 +99,10 @@ public sealed class CoverageTests
             if (entry.Kind == EntryKind.Configuration) yield return $"membership {MembershipEncoding.ReadVersion(entry.Payload.Span)}";
             if (entry.Kind != EntryKind.Command) continue;
             yield return $"command format {entry.Payload.Span[0]}";
-            if (!WriteEnvelope.Open(entry.Payload, out _).Key.IsEmpty) yield return "idempotency key";
+            if (!WriteEnvelope.Open(entry.Payload, out var command).Key.IsEmpty) yield return "idempotency key";
             yield return $"command {(CommandKind)entry.Payload.Span[1]}";
+            if (Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.ChangeJournal)
+                yield return $"journal step {JournalChange.Read(request)?.Step.GetType().Name}";
         }
     }
 

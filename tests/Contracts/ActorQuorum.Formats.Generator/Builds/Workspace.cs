@@ -1,3 +1,4 @@
+using System.Globalization;
 using ActorQuorum.Formats.Generator.Answers;
 
 namespace ActorQuorum.Formats.Generator.Builds;
@@ -67,11 +68,47 @@ internal sealed class Workspace(Build build) : IDisposable
         }
     }
 
+    public async Task<long> GetLastIndexAsync(int node) => Gateway.Number((await this[node].CallAsync("maintenance/status"))["raftIndex"]);
+
+    /// <summary>Adds log entries that change nothing, until each node's snapshot covers all earlier entries.</summary>
+    public async Task WaitForSnapshotsAsync(params int[] nodes)
+    {
+        var index = await GetLastIndexAsync(nodes[0]);
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await this[nodes[0]].CallAsync("kv/deleterange", new { key = "missing"u8.ToArray() });
+                return nodes.All(node => GetSnapshotIndex(node) >= index);
+            },
+            $"the snapshots cover entry {index}");
+    }
+
+    /// <summary>Throws if a snapshot covers an entry after <paramref name="index"/>, which a reader would then not replay.</summary>
+    public void RequireLogAfter(long index, params int[] nodes)
+    {
+        if (nodes.Max(GetSnapshotIndex) is var covered && covered > index)
+            throw new InvalidOperationException($"A snapshot covers entry {covered}, but the log's tail should begin after entry {index}.");
+    }
+
+    /// <summary>Records a node's content once it has compacted its journal's history, because its answers change until then.</summary>
+    public async Task<string> RecordCompactedAsync(int node)
+    {
+        await Wait.UntilAsync(
+            async () => await History.ReadAsync(this[node]) is [var newest, var oldest, ..]
+                && oldest.EndsWith(newest, StringComparison.Ordinal),
+            "the journal's history is compacted");
+        return await Transcript.RecordAsync(this[node], ["cluster", "history"]);
+    }
+
     public void Dispose()
     {
         Kill([.. _running.Keys]);
         Directory.Delete(Root, recursive: true);
     }
+
+    private long GetSnapshotIndex(int node) =>
+        Directory.GetFiles(Path.Combine(Root, "data", $"n{node}"), "*.snap", SearchOption.AllDirectories)
+            .Select(file => long.Parse(Path.GetFileNameWithoutExtension(file), CultureInfo.InvariantCulture)).DefaultIfEmpty().Max();
 
     private Task WaitUntilReadyAsync(int node) => Wait.UntilAsync(
         () =>

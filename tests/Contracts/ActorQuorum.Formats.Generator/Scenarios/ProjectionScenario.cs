@@ -25,9 +25,7 @@ internal static class ProjectionScenario
         }
 
         await RunAsync("erase", "b", "--yes");
-        while (await History.ReadAsync(workspace[1]) is [var newest, var oldest, ..] && !oldest.EndsWith(newest, StringComparison.Ordinal))
-            await Task.Delay(1000);
-        var expected = await Transcript.RecordAsync(workspace[1], ["cluster", "history"]);
+        var expected = await workspace.RecordCompactedAsync(1);
         await workspace.StopAsync(1);
         examples.Add("projection", expected, workspace.Root, "n1.conf", "data");
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using ActorQuorum.Formats.Generator.Answers;
 using ActorQuorum.Formats.Generator.Application;
@@ -54,15 +53,7 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
         await Workload.EnableAuthenticationAsync(Node);
         await Workload.AddWriterRoleAsync(Node);
         await WriteAsync(round: 1);
-
-        var index = await GetLastIndexAsync();
-        await Wait.UntilAsync(
-            async () =>
-            {
-                await Workload.DeleteAsync(Node, "missing");
-                return s_members.All(node => GetSnapshotIndex(node) >= index);
-            },
-            "the snapshots cover the first round");
+        await workspace.WaitForSnapshotsAsync(s_members);
         await workspace.StopAsync(s_members);
     }
 
@@ -73,7 +64,7 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
         // A change of users can cause a snapshot, so it comes first.
         await Node.CallAsync("auth/user/grant", new { user = "zoë", role = "writer" });
         await WaitForAgreementAsync();
-        var index = await GetLastIndexAsync();
+        var index = await workspace.GetLastIndexAsync(1);
         await WriteAsync(round: 2);
 
         // The projection has not handled these events and deletes when the cluster stops.
@@ -81,8 +72,7 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
         await WaitForAgreementAsync();
         var expected = await AskAsync(1);
         await workspace.StopAsync(s_members);
-        if (s_members.Max(GetSnapshotIndex) is var covered && covered > index)
-            throw new InvalidOperationException($"A snapshot covers entry {covered}, but the log's tail should begin after entry {index}.");
+        workspace.RequireLogAfter(index, s_members);
 
         foreach (var path in Directory.GetFileSystemEntries(workspace.Root, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal))
         {
@@ -158,10 +148,4 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
     }
 
     private Task<string> AskAsync(int node) => Transcript.RecordAsync(workspace[node], s_questions);
-
-    private async Task<long> GetLastIndexAsync() => Gateway.Number((await Node.CallAsync("maintenance/status"))["raftIndex"]);
-
-    private long GetSnapshotIndex(int node) =>
-        Directory.GetFiles(Path.Combine(workspace.Root, "data", $"n{node}"), "*.snap", SearchOption.AllDirectories)
-            .Select(file => long.Parse(Path.GetFileNameWithoutExtension(file), CultureInfo.InvariantCulture)).DefaultIfEmpty().Max();
 }
