@@ -49,7 +49,9 @@ internal sealed partial record ManualExample(Page Page, CodeBlock Block)
     [GeneratedRegex("FencingToken|AddLeaderHostedService|WithQuorumProjection.*app.Run", RegexOptions.Singleline)]
     private static partial Regex Competition();
 
-    [GeneratedRegex(@"^(while \(true\)|while \(await TryWriteAsync|await foreach .*FollowAsync|await system.WhenTerminated)", RegexOptions.Multiline)]
+    [GeneratedRegex(
+        @"^(while \(true\)|while \(await TryWriteAsync|await foreach .*FollowAsync|await system.WhenTerminated)",
+        RegexOptions.Multiline)]
     private static partial Regex EndlessLoop();
 
     [GeneratedRegex("""(?s)StartingWith\("(?<prefix>[^"]+)".*(WatchAsync|FollowAsync)|AddQuorumConfiguration\("(?<prefix>[^"]+)""")]
