@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using ActorQuorum.Locks;
+using ActorQuorum.Stores;
 using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Cli.Locks;

@@ -1,6 +1,6 @@
 using System.IO.Pipes;
 using System.Runtime.InteropServices;
-using ActorQuorum.Locks;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Locks;
 

@@ -2,8 +2,8 @@ using System.ComponentModel;
 using System.Diagnostics;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
-using ActorQuorum.Locks;
 using ActorQuorum.Platform.ChildProcesses;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Locks;
 

@@ -131,7 +131,28 @@ public sealed class QuorumException : Exception
     /// <summary>Distinguishes a connection failure, a lost quorum and a missing permission, for diagnostics.</summary>
     public FailureCause Cause { get; internal init; }
 
-    /// <summary>Whether the request had no effect and may succeed if it is retried after a delay.</summary>
+    /// <summary>
+    /// Whether the request failed because of an outage, an overload or another state that passes, so that it may succeed later.
+    /// </summary>
+    /// <remarks>
+    /// This includes <see cref="QuorumError.OutcomeUnknown"/>, after which the write may have taken effect, so retry only what is safe to
+    /// repeat. It also includes <see cref="QuorumError.Stopped"/> from a node, whose requests can succeed on another replica or after a
+    /// restart, so a retry loop must observe the host's cancellation token. The error of a disposed client is not transient.
+    /// </remarks>
+    public bool IsTransient => IsTemporary || Error switch
+    {
+        QuorumError.OutcomeUnknown or QuorumError.ChangeInProgress or QuorumError.LearnerBehind => true,
+        QuorumError.Stopped => GetBaseException() is not ObjectDisposedException,
+        _ => false,
+    };
+
+    /// <summary>
+    /// Whether a write was rejected because the lease that it names has expired or was revoked. Nothing was changed. This can happen before
+    /// <c>HeldLease.Lost</c> is cancelled, and the remedy is the same: continue with a new lease.
+    /// </summary>
+    public bool IsLeaseNotFound => Error == QuorumError.Refused && Code == ErrorCode.NoSuchLease;
+
+    /// <summary>Whether the request had no effect, and may succeed on the same node or client after a delay.</summary>
     internal bool IsTemporary =>
         Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut or QuorumError.Overloaded;
 

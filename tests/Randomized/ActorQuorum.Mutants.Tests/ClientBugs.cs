@@ -9,6 +9,8 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Client = "src/Client/ActorQuorum.Client/";
     private const string Locks = "src/Client/ActorQuorum.Abstractions/Locks/";
+    private const string Stores = "src/Client/ActorQuorum.Abstractions/Stores/";
+    private const string Lease = Stores + "RenewedLease.cs";
     private const string Leadership = "src/Integrations/ActorQuorum.Hosting/GenericHost/LockLeadership.cs";
     private const int MaxSeeds = 200;
 
@@ -21,7 +23,7 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("resumed watch skips a revision", "WatchesMissNothing", 5,
             new(Client + "Calls/WatchProtocol.cs", "1 + (response", "2 + (response")),
         Bug("holder learns of its loss too late", "HoldersKeepTheirCount", 50,
-            new(Locks + "RenewedLease.cs", "_lost.CancelAfter(GetTimeUntil(LostAfter));", "_lost.CancelAfter(GetTimeUntil(2));")),
+            new(Lease, "_lost.CancelAfter(GetTimeUntil(LostAfter));", "_lost.CancelAfter(GetTimeUntil(2));")),
         Bug("waiter of a semaphore admits itself one place early", "HoldersKeepTheirCount", 11,
             new(Locks + "QueuePosition.cs", "sharing.CountFreeSlots(Blockers) > 0",
                 "sharing.CountFreeSlots(Blockers) > (sharing.MaxHolders > 1 ? -1 : 0)")),
@@ -34,16 +36,16 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("password read only once", "ClientsFindTheQuorum", 11,
             new(Client + "Calls/Login.cs", """_credentials = new() { Name = user, Password = current.Password ?? "" };""", "{ }")),
         Bug("renewal gives up after one slow attempt", "LocksAreKept", 3,
-            new(Locks + "RenewedLease.cs", "if (!TryRenew(sentAt)) return;",
+            new(Lease, "if (!TryRenew(sentAt)) return;",
                 "if (_time.GetElapsedTime(sentAt).TotalSeconds > 1 || !TryRenew(sentAt)) return;")),
         Bug("silent watch is trusted", "CurrentCopiesAreFresh", 3,
             new(Client + "Watches/WatchStream.cs", "isSilent = _heartbeat.IsSilent;", "")),
         Bug("each attempt gets the whole timeout", "CallsEndInTime", 58,
             new(Client + "Sessions/SupervisedAttempt.cs", "options), rules.Deadline.Remaining", "options), rules.Deadline.Timeout")),
         Bug("lease is renewed only by the pool", "LocksAreKept", 28,
-            new(Locks + "FallbackLeaseRenewal.cs", "if (_probe.IsWaiting)", "if (_probe is null)")),
+            new(Stores + "FallbackLeaseRenewal.cs", "if (_probe.IsWaiting)", "if (_probe is null)")),
         Bug("loss of a lease is signalled by the pool", "LeadersNeverOverlap", 15,
-            new(Locks + "RenewedLease.cs",
+            new(Lease,
                 "_lost = new(Timeout.InfiniteTimeSpan, _deadlineTime);", "_lost = new(Timeout.InfiniteTimeSpan, time);")),
         Bug("copy trusts its watch after a blocked pool", "CurrentCopiesAreFresh", 15,
             new("src/Client/ActorQuorum.Abstractions/Copies/LocalCopy.cs", "> s_maxTickGap", "> 100 * s_maxTickGap")),

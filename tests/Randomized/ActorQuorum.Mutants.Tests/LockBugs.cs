@@ -5,7 +5,7 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class LockBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Lease = "src/Client/ActorQuorum.Abstractions/Locks/RenewedLease.cs";
+    private const string Lease = "src/Client/ActorQuorum.Abstractions/Stores/RenewedLease.cs";
     private const string Lock = "src/Client/ActorQuorum.Abstractions/Locks/QuorumLock.cs";
     private const string Locks = "src/Client/ActorQuorum.Abstractions/Locks/LockAcquirer.cs";
     private const string Queue = "src/Client/ActorQuorum.Abstractions/Locks/LockQueueWatch.cs";

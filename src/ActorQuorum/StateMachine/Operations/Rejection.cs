@@ -94,8 +94,7 @@ internal sealed record Rejection(int Code, string Error)
 
     public static Rejection TooManyIdempotencyKeys { get; } = new(ResourceExhausted, EtcdErrors.TooManyKeys);
 
-    public static Rejection IdempotencyKeyReused { get; } =
-        new(FailedPrecondition, "actorquorum: this idempotency key was used for a different request; give each write its own key");
+    public static Rejection IdempotencyKeyReused { get; } = new(FailedPrecondition, EtcdErrors.KeyReused);
 
     public static Rejection UnknownCommand { get; } =
         new(NotImplemented, "actorquorum: this version does not support this kind of command");

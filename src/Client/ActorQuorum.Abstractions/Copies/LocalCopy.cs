@@ -196,61 +196,73 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
 
     private async Task ReadAndWatchAsync(Attempt attempt, Attempt? previous)
     {
-        // This token is cancelled when the client finds that its cluster was restored or replaced.
-        var clusterChanged = _store.Gateway.Epoch?.Ended ?? CancellationToken.None;
-
-        // A slow response may already be outdated, so read again. A second slow response is accepted, because the link may just be slow.
-        if (!await TryReadAsync(s_maxResponseAge).AnyContext()) await TryReadAsync(TimeSpan.MaxValue).AnyContext();
-        _readAt = _time.GetTimestamp();
-        attempt.HasRead = true;
-        previous?.NextRead.TrySetResult();
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, attempt.Ended.Token, clusterChanged);
-        var watch = _store.WatchAsync(_range.Interval, _current.Revision + 1, WatchKind.FailFast, ended.Token);
-        await foreach (var changes in watch.AnyContext())
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, attempt.Ended.Token);
+        var stream = new ListAndWatch(_store, _range.Interval) { Kind = WatchKind.FailFast };
+        await foreach (var changes in stream.ReadOnceAsync(ReadAsync, ended.Token).AnyContext())
         {
-            var entries = _current.Sorted.ToBuilder();
-            foreach (var (key, entry, _) in changes.Changes)
+            if (!changes.IsSnapshot)
             {
-                _sizeBytes += GetSize(entry) - GetSize(entries.GetValueOrDefault(key));
-                if (entry is null) entries.Remove(key);
-                else entries[key] = entry;
+                Publish(new(Apply(changes), changes.Revision));
+                continue;
             }
 
-            ThrowIfTooLarge();
-            Publish(new(entries.ToImmutable(), changes.Revision));
+            // Keep the same dictionary if nothing has changed, so that readers can compare references.
+            var entries = Apply(changes);
+            Volatile.Write(ref _tickedAt, _time.GetTimestamp());
+            Publish(new(entries.Values.SequenceEqual(_current.Sorted.Values) ? _current.Sorted : entries, changes.Revision));
+            _readAt = _time.GetTimestamp();
+            attempt.HasRead = true;
+            previous?.NextRead.TrySetResult();
         }
+    }
+
+    private ImmutableSortedDictionary<Bytes, StoreEntry> Apply(StoreChanges changes)
+    {
+        var entries = (changes.IsSnapshot ? s_empty : _current.Sorted).ToBuilder();
+        if (changes.IsSnapshot) _sizeBytes = 0;
+        foreach (var (key, entry, _) in changes.Changes)
+        {
+            _sizeBytes += GetSize(entry) - GetSize(entries.GetValueOrDefault(key));
+            if (entry is null) entries.Remove(key);
+            else entries[key] = entry;
+        }
+
+        ThrowIfTooLarge(_sizeBytes);
+        return entries.ToImmutable();
     }
 
     /// <summary>
-    /// Returns false if a page took longer than the limit. All pages have the revision of the first one, so any slow page makes the result
+    /// Reads again after a slow response, which may already be outdated. A second slow response is accepted, because the link may be slow.
+    /// </summary>
+    private async Task<StorePage> ReadAsync() =>
+        await TryReadAsync(s_maxResponseAge).AnyContext() ?? (await TryReadAsync(TimeSpan.MaxValue).AnyContext())!;
+
+    /// <summary>
+    /// Returns null if a page took longer than the limit. All pages have the revision of the first one, so any slow page makes the result
     /// outdated. The limit is not on the whole read, because a large range needs many pages.
     /// </summary>
-    private async Task<bool> TryReadAsync(TimeSpan maxPageTime)
+    private async Task<StorePage?> TryReadAsync(TimeSpan maxPageTime)
     {
         var requestedAt = _time.GetTimestamp();
-        var entries = s_empty.ToBuilder();
+        List<StoreEntry> entries = [];
         var revision = 0L;
-        _sizeBytes = 0;
+        var sizeBytes = 0L;
         await foreach (var page in _store.ReadPagesAsync(_range, _stop.Token).AnyContext())
         {
-            if (_time.GetElapsedTime(requestedAt) > maxPageTime) return false;
+            if (_time.GetElapsedTime(requestedAt) > maxPageTime) return null;
             revision = page.Revision;
-            _sizeBytes += page.Entries.Sum(GetSize);
-            ThrowIfTooLarge();
-            foreach (var entry in page.Entries) entries.Add(entry.Key, entry);
+            sizeBytes += page.Entries.Sum(GetSize);
+            ThrowIfTooLarge(sizeBytes);
+            entries.AddRange(page.Entries);
             requestedAt = _time.GetTimestamp();
         }
 
-        Volatile.Write(ref _tickedAt, _time.GetTimestamp());
-
-        // Keep the same dictionary if nothing has changed, so that readers can compare references.
-        Publish(new(entries.Values.SequenceEqual(_current.Sorted.Values) ? _current.Sorted : entries.ToImmutable(), revision));
-        return true;
+        return new(entries, entries.Count, revision);
     }
 
-    private void ThrowIfTooLarge()
+    private void ThrowIfTooLarge(long sizeBytes)
     {
-        if (_sizeBytes <= _maxBytes) return;
+        if (sizeBytes <= _maxBytes) return;
         throw new QuorumException(QuorumError.TooLarge, $"the keys of a local copy exceed its limit of {_maxBytes} bytes; copy fewer keys");
     }
 

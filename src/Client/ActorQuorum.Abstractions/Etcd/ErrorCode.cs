@@ -34,6 +34,8 @@ internal enum ErrorCode
     TooManyRequests,
     /// <summary>The cluster holds too many idempotency keys.</summary>
     TooManyKeys,
+    /// <summary>A different request has used the idempotency key.</summary>
+    KeyReused,
     NoSpace,
     Denied,
     LoginFailed,

@@ -36,6 +36,8 @@ internal static class EtcdErrors
 
     public const string TooManyKeys = "actorquorum: the cluster holds too many idempotency keys; retry when older ones have expired";
 
+    public const string KeyReused = "actorquorum: this idempotency key was used for a different request; give each write its own key";
+
     /// <summary>Follows the member's name in each message that reports a member's startup progress.</summary>
     public const string Starting = " is starting: ";
 
@@ -50,7 +52,7 @@ internal static class EtcdErrors
         (TookEffect, ErrorCode.TookEffect), (SessionExpired, ErrorCode.SessionExpired), (NeedsUpgrade, ErrorCode.NeedsUpgrade),
         (Compacted, ErrorCode.Compacted), ("etcdserver: key not found", ErrorCode.NoSuchKey), (NoSuchLease, ErrorCode.NoSuchLease),
         (Malformed, ErrorCode.Malformed), ("etcdserver: request is too large", ErrorCode.TooLarge), (NoSpace, ErrorCode.NoSpace),
-        (TooManyRequests, ErrorCode.TooManyRequests), (TooManyKeys, ErrorCode.TooManyKeys),
+        (TooManyRequests, ErrorCode.TooManyRequests), (TooManyKeys, ErrorCode.TooManyKeys), (KeyReused, ErrorCode.KeyReused),
         (Denied, ErrorCode.Denied), (LoginFailed, ErrorCode.LoginFailed), (NoUser, ErrorCode.NoUser),
         (BadToken, ErrorCode.OldToken), (OldCredentials, ErrorCode.OldToken),
         ("actorquorum: ", ErrorCode.OtherActorQuorumError), (Starting, ErrorCode.Starting), (IndexCorrupt, ErrorCode.IndexCorrupt),

@@ -85,36 +85,19 @@ internal sealed class HeldKeyMonitor
     private async Task WatchAsync(ByteString key, CancellationToken stop)
     {
         Activity.Current = null;
-        Backoff? retries = null;
-        for (var pause = s_watchDelay; ; pause = (retries ??= Backoff.Patient()).Next())
+        await Task.Delay(s_watchDelay, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        if (stop.IsCancellationRequested) return;
+        var stream = new ListAndWatch(_store, new KeyInterval(key.Memory, default)) { Kind = WatchKind.Lock, RetriesRejections = true };
+        try
         {
-            await Task.Delay(pause, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-            if (stop.IsCancellationRequested) return;
-            try
-            {
-                if (await WaitForLossAsync(key, stop).AnyContext()) Remove(key)?.Invoke();
-                if (stop.IsCancellationRequested) return;
-            }
-            catch (Exception e) when (e is QuorumException or CompactedException or OperationCanceledException)
-            {
-                // The next attempt reads the key again, so it misses nothing.
-            }
-            catch (Exception e) when (e is NotSupportedException or ObjectDisposedException)
-            {
-                return; // The store has no watches, or its client is closed.
-            }
+            await foreach (var changes in stream.ReadAsync(stop).AnyContext())
+                if (changes.Changes is not [{ Entry: { } entry }] || entry.Lease != _lease.Id) break;
+            Remove(key)?.Invoke();
         }
-    }
-
-    /// <returns>True if the key is lost, or false if the watch ended first.</returns>
-    private async Task<bool> WaitForLossAsync(ByteString key, CancellationToken stop)
-    {
-        var (found, revision) = await _store.ReadKeysWithLeasesAsync(new() { Key = key }, stop).AnyContext();
-        if (found.Kvs is not [var current] || current.Lease != _lease.Id) return true;
-        var interval = new KeyInterval(key.Memory, default);
-        await foreach (var changes in _store.WatchAsync(interval, revision + 1, WatchKind.Lock, stop).AnyContext())
-            if (changes.Changes[0].Entry?.Lease != _lease.Id) return true;
-        return false;
+        catch (Exception e) when (e is OperationCanceledException or NotSupportedException or ObjectDisposedException)
+        {
+            // The key is no longer monitored, the store has no watches, or its client is closed.
+        }
     }
 
     private void CheckWithoutPool()

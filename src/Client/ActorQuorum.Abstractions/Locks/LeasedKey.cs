@@ -59,7 +59,7 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
     /// <summary>Stores the key with a new lease, and returns when the key or the lease is lost, or on shutdown.</summary>
     private async Task HoldAsync(CancellationToken stop)
     {
-        await using var lease = await RenewedLease.GrantAsync(store.Leases, timeToLive, time, maxStall: TimeSpan.Zero).AnyContext();
+        await using var lease = await RenewedLease.GrantAsync(store.Leases, timeToLive, time, maxStall: TimeSpan.Zero, stop).AnyContext();
         lease.MayRenew = CanWork;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, stop);
         await store.PutAsync(key, value, lease.Id, ended.Token).AnyContext();

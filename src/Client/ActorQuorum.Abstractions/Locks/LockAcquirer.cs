@@ -1,4 +1,3 @@
-using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -154,7 +153,7 @@ internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLoc
                 ? await _nonBlockingJoin.TryAsync(name, key, session.Lease.Id, _holder, sharing, cancellationToken).AnyContext()
                 : await queue.JoinAsync(name, key, session.Lease.Id, _holder, sharing, isPatient, cancellationToken).AnyContext();
         }
-        catch (QuorumException e) when (e.Error == QuorumError.Refused && e.Code == ErrorCode.NoSuchLease)
+        catch (QuorumException e) when (e.IsLeaseNotFound)
         {
             await session.Lease.LoseAsync(RenewedLease.ExpiredReason).AnyContext();
             await session.Lease.DisposeAsync().AnyContext();

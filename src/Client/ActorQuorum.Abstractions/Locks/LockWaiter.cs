@@ -42,7 +42,7 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     /// </remarks>
     public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value, bool isPatient) => new()
     {
-        Compare = { CreatedAt(key, 0) },
+        Compare = { StoreCondition.CreatedAt(key, 0) },
         Success = { Put(key, lease, value), new RequestOp { RequestRange = NewestKeys(name, isSerializable: isPatient) } },
         Failure = { new RequestOp { RequestRange = new() { Key = key } } },
     };
@@ -54,7 +54,7 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     public static TxnRequest JoinIfNoneNewer(ByteString name, ByteString key, long lease, ByteString value, long revision)
     {
         var newest = NewestKeys(name);
-        var allAreOlder = CreatedAt(newest.Key, revision + 1);
+        var allAreOlder = StoreCondition.CreatedAt(newest.Key, revision + 1);
         allAreOlder.RangeEnd = newest.RangeEnd;
         allAreOlder.Result = Compare.Types.CompareResult.Less;
         return new()
@@ -68,7 +68,7 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     /// <summary>Builds a transaction that deletes the key, unless the key has since been deleted or re-created.</summary>
     public static TxnRequest Leave(ByteString key, long createRevision) => new()
     {
-        Compare = { CreatedAt(key, createRevision) },
+        Compare = { StoreCondition.CreatedAt(key, createRevision) },
         Success = { new RequestOp { RequestDeleteRange = new() { Key = key } } },
     };
 
@@ -79,7 +79,7 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     /// </remarks>
     public static TxnRequest Change(ByteString key, long createRevision, long lease, ByteString value) => new()
     {
-        Compare = { CreatedAt(key, createRevision) },
+        Compare = { StoreCondition.CreatedAt(key, createRevision) },
         Success =
         {
             LockWaiterKey.HasLeaseSuffix(key.Span, lease)
@@ -95,13 +95,12 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     public TxnRequest LeaveUnlessFirst(long lease)
     {
         var all = First(Name);
-        var noneIsOlder = CreatedAt(all.Key, CreateRevision - 1);
+        var noneIsOlder = StoreCondition.CreatedAt(all.Key, CreateRevision - 1);
         noneIsOlder.RangeEnd = all.RangeEnd;
         noneIsOlder.Result = Compare.Types.CompareResult.Greater;
-        var hasLease = new Compare { Key = Key, Target = Compare.Types.CompareTarget.Lease, Lease = lease };
         return new()
         {
-            Compare = { CreatedAt(Key, CreateRevision), hasLease, noneIsOlder },
+            Compare = { StoreCondition.CreatedAt(Key, CreateRevision), StoreCondition.HasLease(Key, lease), noneIsOlder },
             Failure = { new RequestOp { RequestDeleteRange = new() { Key = Key } } },
         };
     }
@@ -140,14 +139,6 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
             Limit = limit,
         };
     }
-
-    private static Compare CreatedAt(ByteString key, long revision) => new()
-    {
-        Key = key,
-        Target = Compare.Types.CompareTarget.Create,
-        Result = Compare.Types.CompareResult.Equal,
-        CreateRevision = revision,
-    };
 
     private static RequestOp Put(ByteString key, long lease, ByteString value) =>
         new() { RequestPut = new() { Key = key, Value = value, Lease = lease } };

@@ -7,8 +7,9 @@ namespace ActorQuorum.Locks;
 /// A distributed lock, read lock or semaphore slot that this process has acquired from <see cref="QuorumLocks"/>. Dispose it to release it.
 /// </summary>
 /// <remarks>
-/// A paused process can resume and still believe that it holds the lock. Send the <see cref="FencingToken"/> with each write to the
-/// protected resource, and have the resource reject any token that is lower than the highest it has seen.
+/// A paused process can resume and still believe that it holds the lock. To protect keys in the store, add <see cref="StillHeld"/> to each
+/// transaction. Any other resource must get the <see cref="FencingToken"/> with each write, and reject a token that is lower than the
+/// highest it has seen.
 /// </remarks>
 public sealed class QuorumLock : IAsyncDisposable
 {
@@ -39,9 +40,15 @@ public sealed class QuorumLock : IAsyncDisposable
     public long FencingToken { get; }
 
     /// <summary>
-    /// A token that is cancelled when the lock is lost, for example because the cluster is unreachable. Unless this process is paused,
+    /// A condition for <c>StoreTransaction.When</c> that is true until this lock is released or lost in the cluster. It stays false
+    /// afterwards, even if this process acquires the same name again. It also works for a read lock and a semaphore slot.
+    /// </summary>
+    public StoreCondition StillHeld => new(StoreCondition.CreatedAt(_key, FencingToken), StoreCondition.HasLease(_key, LeaseId));
+
+    /// <summary>
+    /// A token that is cancelled when the lock is released, or lost because the cluster is unreachable. Unless this process is paused,
     /// the token is cancelled before another process can acquire the lock. If another client deletes the lock's key or revokes its
-    /// lease, the token is cancelled shortly afterwards. Releasing the lock does not cancel the token.
+    /// lease, the token is cancelled shortly afterwards.
     /// </summary>
     public CancellationToken Lost
     {
@@ -118,8 +125,11 @@ public sealed class QuorumLock : IAsyncDisposable
         ILockObserver.Current?.OnReleased(this);
         _logRegistration.Unregister();
         await _lostRegistration.DisposeAsync().AnyContext();
-        var wasHeld = !_lost.IsCancellationRequested && _session.Lease.IsValid
-            && await _session.DeleteAsync(_key, cancellationToken).AnyContext();
+        var wasLost = _lost.IsCancellationRequested;
+
+        // This marks the token before the next waiter can get the lock. The callbacks are not awaited, because one may wait for this call.
+        _ = _lost.SignalAsync();
+        var wasHeld = !wasLost && _session.Lease.IsValid && await _session.DeleteAsync(_key, cancellationToken).AnyContext();
         if (!wasHeld) LogLoss();
         return wasHeld;
     }

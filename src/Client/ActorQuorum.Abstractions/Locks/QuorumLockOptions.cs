@@ -1,4 +1,5 @@
 using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Locks;
 
@@ -7,10 +8,6 @@ public sealed record QuorumLockOptions
 {
     private const int MaxHolderLength = 256;
 
-    internal static readonly TimeSpan DefaultMaxStall = TimeSpan.FromSeconds(45);
-
-    private static readonly TimeSpan s_minTimeToLive = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan s_maxTimeToLive = TimeSpan.FromDays(1);
     private static readonly string s_defaultHolder = $"{Environment.MachineName}, process {Environment.ProcessId}";
 
     /// <summary>
@@ -20,7 +17,7 @@ public sealed record QuorumLockOptions
     public TimeSpan TimeToLive
     {
         get => CliOverrides?.TimeToLive ?? field;
-        init => field = value >= s_minTimeToLive && value <= s_maxTimeToLive
+        init => field = value >= RenewedLease.MinTimeToLive && value <= RenewedLease.MaxTimeToLive
             ? value
             : throw new ArgumentOutOfRangeException(nameof(value), value, "The TTL of locks must be between 2 seconds and 1 day.");
     } = TimeSpan.FromSeconds(10);
@@ -46,10 +43,10 @@ public sealed record QuorumLockOptions
     public TimeSpan MaxStall
     {
         get;
-        init => field = value >= TimeSpan.Zero && value <= s_maxTimeToLive
+        init => field = value >= TimeSpan.Zero && value <= RenewedLease.MaxTimeToLive
             ? value
             : throw new ArgumentOutOfRangeException(nameof(value), value, "MaxStall must be between zero and 1 day.");
-    } = DefaultMaxStall;
+    } = RenewedLease.DefaultMaxStall;
 
     /// <summary>
     /// The TTL and key value that the <c>aq</c> command line passes. They override <see cref="TimeToLive"/> and <see cref="Holder"/>

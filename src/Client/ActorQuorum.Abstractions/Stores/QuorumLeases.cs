@@ -41,7 +41,22 @@ public sealed class QuorumLeases
     /// <inheritdoc cref="IStoreGateway.LeaveTimeout"/>
     internal TimeSpan LeaveTimeout => _gateway.LeaveTimeout;
 
-    /// <summary>Grants a lease.</summary>
+    /// <summary>Grants a lease, and keeps it alive in the background until you dispose it or it is lost.</summary>
+    /// <param name="timeToLive">
+    /// The TTL, which is how long the lease's keys remain after this process crashes or loses its connection to the cluster. It must be
+    /// between 2 seconds and 1 day.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait for the grant. It has no effect on a lease that was returned.</param>
+    /// <returns>The lease. Dispose it to revoke it.</returns>
+    /// <exception cref="QuorumException">The grant was not acknowledged. You can always retry, because an unused lease expires.</exception>
+    public async Task<HeldLease> HoldAsync(TimeSpan timeToLive, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(timeToLive, RenewedLease.MinTimeToLive);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(timeToLive, RenewedLease.MaxTimeToLive);
+        return new(await RenewedLease.GrantAsync(this, timeToLive, Scheduler.Time, cancellationToken: cancellationToken).AnyContext());
+    }
+
+    /// <summary>Grants a lease that you keep alive yourself, or let expire.</summary>
     /// <param name="timeToLive">
     /// The TTL, which is how long the lease lasts without a keep-alive. It is rounded up to whole seconds, and is at least 2 seconds.
     /// </param>

@@ -1,6 +1,9 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
@@ -16,6 +19,8 @@ namespace ActorQuorum.Stores;
 /// </remarks>
 public sealed class QuorumStore
 {
+    private const string NeedsReflection = "This overload uses reflection. Pass a JsonTypeInfo<T> from a JsonSerializerContext instead.";
+
     private readonly IStoreGateway _gateway;
     private ImmutableArray<PendingWriteReadDetector> _readObservers = [];
 
@@ -28,6 +33,9 @@ public sealed class QuorumStore
 
     internal QuorumStore(IStoreGateway gateway) => _gateway = gateway;
 
+    /// <summary>The leases of the same cluster.</summary>
+    public QuorumLeases Leases => field ??= new(_gateway) { Caller = Caller };
+
     /// <summary>The caller whose permissions are checked.</summary>
     internal Caller Caller { get; init; } = Caller.Process;
 
@@ -39,7 +47,7 @@ public sealed class QuorumStore
 
     private byte[]? IdempotencyKey { get; init; }
 
-    internal QuorumLeases Leases => new(_gateway) { Caller = Caller };
+    internal bool HasIdempotencyKey => IdempotencyKey is not null;
 
     /// <inheritdoc cref="IStoreGateway.Term"/>
     internal long Term => _gateway.Term;
@@ -70,6 +78,31 @@ public sealed class QuorumStore
             : throw new ArgumentException(
                 $"An idempotency key must be valid Unicode of 1 to {WriteEnvelope.MaxKeyBytes} bytes in UTF-8. Hash a longer one.",
                 nameof(key));
+    }
+
+    /// <summary>Returns a view of this store whose values are JSON. This overload also works with trimming and Native AOT.</summary>
+    /// <typeparam name="T">The type of the values.</typeparam>
+    /// <param name="jsonTypeInfo">The type's metadata from a <c>JsonSerializerContext</c>, such as <c>AppJson.Default.Order</c>.</param>
+    /// <returns>The typed view.</returns>
+    public JsonStore<T> AsJson<T>(JsonTypeInfo<T> jsonTypeInfo)
+        where T : notnull
+    {
+        ArgumentNullException.ThrowIfNull(jsonTypeInfo);
+        return new(this, jsonTypeInfo);
+    }
+
+    /// <summary>Returns a view of this store whose values are JSON, which it converts by reflection.</summary>
+    /// <typeparam name="T">The type of the values.</typeparam>
+    /// <param name="options">The serializer's settings, which become read-only, or null for the serializer's defaults.</param>
+    /// <returns>The typed view.</returns>
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    public JsonStore<T> AsJson<T>(JsonSerializerOptions? options = null)
+        where T : notnull
+    {
+        options ??= JsonSerializerOptions.Default;
+        options.MakeReadOnly(populateMissingResolver: true);
+        return new(this, options.GetTypeInfo<T>());
     }
 
     /// <summary>Reads a key.</summary>
@@ -235,14 +268,8 @@ public sealed class QuorumStore
     /// <exception cref="QuorumException">
     /// The write was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
     /// </exception>
-    public Task<StoreOutcome> CompareAndSetAsync(Bytes key, long modRevision, Bytes value, CancellationToken cancellationToken = default)
-    {
-        var transaction = new StoreTransaction().WhenUnchanged(key, modRevision).Put(key, value);
-
-        // The store rejects ignore_lease for a missing key. With any revision but 0, the put runs only if the key exists.
-        transaction.Request.Success[0].RequestPut.IgnoreLease = modRevision != 0;
-        return CommitAsync(transaction, cancellationToken);
-    }
+    public Task<StoreOutcome> CompareAndSetAsync(Bytes key, long modRevision, Bytes value, CancellationToken cancellationToken = default) =>
+        CommitAsync(StoreTransaction.CompareAndSet(key, modRevision, value), cancellationToken);
 
     /// <summary>Commits the writes of a transaction if all its conditions are true.</summary>
     /// <param name="transaction">The transaction.</param>
@@ -254,7 +281,8 @@ public sealed class QuorumStore
     public async Task<StoreOutcome> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        var (response, revision) = await CommitAsync(transaction.Request, cancellationToken).AnyContext();
+        var request = await transaction.ResolveAsync(cancellationToken).AnyContext();
+        var (response, revision) = await CommitAsync(request, cancellationToken).AnyContext();
         return new(response.Succeeded, revision);
     }
 
@@ -334,6 +362,28 @@ public sealed class QuorumStore
         ArgumentNullException.ThrowIfNull(range);
         ArgumentOutOfRangeException.ThrowIfNegative(fromRevision);
         return WatchAsync(range.Interval, fromRevision, cancellationToken);
+    }
+
+    /// <summary>Returns a snapshot of all keys of a range, and then each later change exactly once, in revision order.</summary>
+    /// <remarks>
+    /// When changes are no longer available, for example after a compaction or a restore, the sequence starts over with another snapshot,
+    /// which replaces everything that it has returned before. While the cluster is unavailable, it waits and retries. A snapshot has the
+    /// size limit of <see cref="RangeAsync(StoreRange)"/>.
+    /// </remarks>
+    /// <param name="range">The range of keys.</param>
+    /// <param name="cancellationToken">Cancels the sequence.</param>
+    /// <returns>
+    /// The snapshots, which have <see cref="StoreChanges.IsSnapshot"/> set, and the changes. The first item is a snapshot, even if the
+    /// range is empty. The sequence never ends, except with an exception.
+    /// </returns>
+    /// <exception cref="QuorumException">
+    /// The user lacks a permission, the range is too large, or the embedded node has stopped or is not a member of a cluster.
+    /// </exception>
+    /// <exception cref="ObjectDisposedException">The client was disposed.</exception>
+    public IAsyncEnumerable<StoreChanges> ListAndWatchAsync(StoreRange range, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        return new ListAndWatch(this, range.Interval).ReadAsync(cancellationToken);
     }
 
     internal IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>

@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
@@ -13,7 +14,20 @@ namespace ActorQuorum.Stores;
 /// </remarks>
 public sealed class StoreTransaction
 {
+    private List<(int Index, StoreCondition Condition)>? _unresolved;
+
     internal TxnRequest Request { get; } = new();
+
+    /// <summary>Requires that this process still holds a lock, a leadership or a leased key.</summary>
+    /// <param name="condition">The condition, such as <c>held.StillHeld</c>. That of a lock counts as two conditions.</param>
+    /// <returns>This transaction.</returns>
+    public StoreTransaction When(StoreCondition condition)
+    {
+        ArgumentNullException.ThrowIfNull(condition);
+        if (condition.ResolveAsync is not null) (_unresolved ??= []).Add((Request.Compare.Count, condition));
+        Request.Compare.Add(condition.Compares);
+        return this;
+    }
 
     /// <summary>Requires that a key exists.</summary>
     /// <param name="key">The key.</param>
@@ -24,7 +38,7 @@ public sealed class StoreTransaction
     /// <summary>Requires that a key does not exist.</summary>
     /// <param name="key">The key.</param>
     /// <returns>This transaction.</returns>
-    public StoreTransaction WhenMissing(Bytes key) => When(key, new() { Target = Compare.Types.CompareTarget.Create, CreateRevision = 0 });
+    public StoreTransaction WhenMissing(Bytes key) => When(new(StoreCondition.CreatedAt(Copy(key), 0)));
 
     /// <summary>Requires that a key has a certain value.</summary>
     /// <param name="key">The key.</param>
@@ -37,8 +51,7 @@ public sealed class StoreTransaction
     /// <param name="key">The key.</param>
     /// <param name="modRevision">The <see cref="StoreEntry.ModRevision"/> that was read, or 0 if the key did not exist.</param>
     /// <returns>This transaction.</returns>
-    public StoreTransaction WhenUnchanged(Bytes key, long modRevision) =>
-        When(key, new() { Target = Compare.Types.CompareTarget.Mod, ModRevision = modRevision });
+    public StoreTransaction WhenUnchanged(Bytes key, long modRevision) => When(new(StoreCondition.ModifiedAt(Copy(key), modRevision)));
 
     /// <summary>Writes a key.</summary>
     /// <param name="key">The key.</param>
@@ -58,6 +71,26 @@ public sealed class StoreTransaction
     {
         Request.Success.Add(new RequestOp { RequestDeleteRange = new() { Key = Copy(key) } });
         return this;
+    }
+
+    /// <summary>Builds a compare-and-swap that keeps the key's lease.</summary>
+    internal static StoreTransaction CompareAndSet(Bytes key, long modRevision, Bytes value)
+    {
+        var transaction = new StoreTransaction().WhenUnchanged(key, modRevision).Put(key, value);
+
+        // The store rejects ignore_lease for a missing key. With any revision but 0, the put runs only if the key exists.
+        transaction.Request.Success[0].RequestPut.IgnoreLease = modRevision != 0;
+        return transaction;
+    }
+
+    /// <summary>Returns the request to send, after the requests that any of its conditions needs first.</summary>
+    internal async ValueTask<TxnRequest> ResolveAsync(CancellationToken cancellationToken)
+    {
+        if (_unresolved is null) return Request;
+        var request = Request.Clone();
+        foreach (var (index, condition) in _unresolved.ToArray())
+            request.Compare[index] = await condition.ResolveAsync!(cancellationToken).AnyContext();
+        return request;
     }
 
     private static ByteString Copy(Bytes bytes) => ByteString.CopyFrom(bytes.Span);

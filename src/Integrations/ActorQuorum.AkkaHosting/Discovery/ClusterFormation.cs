@@ -1,4 +1,3 @@
-using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Akka;
 using Akka.Actor;

@@ -13,7 +13,6 @@ internal sealed class SingletonProxy : UntypedActor
 #pragma warning restore CA1001
 {
     private const int MaxBufferedMessages = 1000;
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(100);
 
     private readonly QuorumNode _node;
     private readonly Bytes _key;
@@ -90,25 +89,18 @@ internal sealed class SingletonProxy : UntypedActor
 
     private async Task WatchLocationAsync(IActorRef self)
     {
-        while (!_stopping.IsCancellationRequested)
+        var stream = new ListAndWatch(_node.Store, StoreRange.Of(_key).Interval)
         {
-            try
-            {
-                // A stale local read is fine, because the watch delivers all later changes.
-                var range = StoreRange.Of(_key);
-                var page = await _node.Store.RangeAsync(range, 1, Consistency.Serializable, _stopping.Token).ConfigureAwait(false);
-                self.Tell(new LocationChanged(SingletonLocation.From(page.Entries is [var entry] ? entry : null)));
-                await foreach (var changes in _node.Store.WatchAsync(range, page.Revision + 1, _stopping.Token).ConfigureAwait(false))
-                    self.Tell(new LocationChanged(SingletonLocation.From(changes.Changes[^1].Entry)));
-            }
-            catch (Exception error) when (error is QuorumException or CompactedException)
-            {
-                await Task.Delay(s_retryPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            catch (OperationCanceledException)
-            {
-                // The proxy has stopped.
-            }
+            Consistency = Consistency.Serializable, RetriesRejections = true,
+        };
+        try
+        {
+            await foreach (var (_, changes) in stream.ReadAsync(_stopping.Token).ConfigureAwait(false))
+                self.Tell(new LocationChanged(SingletonLocation.From(changes is [var change] ? change.Entry : null)));
+        }
+        catch (OperationCanceledException)
+        {
+            // The proxy has stopped.
         }
     }
 

@@ -7,7 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// Registers <see cref="QuorumLocks"/> in a host's service collection, and sends warnings about lost locks to the host's logger.
+/// Registers <see cref="QuorumLocks"/> and <see cref="QuorumLeases"/> in a host's service collection, and sends warnings about lost locks
+/// to the host's logger.
 /// </summary>
 internal static class HostedLocks
 {
@@ -18,6 +19,7 @@ internal static class HostedLocks
     {
         HostedQuorum.AddTo(services);
         services.TryAdd(s_default);
+        services.TryAddSingleton(provider => provider.GetRequiredService<HostedQuorum>().GetStore(nameof(QuorumLeases)).Leases);
     }
 
     /// <summary>

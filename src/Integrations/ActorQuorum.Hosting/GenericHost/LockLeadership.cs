@@ -84,7 +84,7 @@ internal sealed class LockLeadership(
         leaderships[held] = true;
 
         // The work logs its own errors. The lock is kept after the work completes, so that no other replica runs the work again.
-        var working = work(new(held.FencingToken), leading.Token);
+        var working = work(new(held.FencingToken) { StillHeld = held.StillHeld }, leading.Token);
         await working.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var stepAside = working.Exception?.InnerException as StepAsideException;
         if (stepAside is null)

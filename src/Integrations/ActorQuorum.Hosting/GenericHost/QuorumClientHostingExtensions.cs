@@ -12,7 +12,9 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds a client of a cluster to an application that uses the generic host.</summary>
 public static class QuorumClientHostingExtensions
 {
-    /// <summary>Adds <see cref="QuorumClient"/>, its <see cref="QuorumStore"/> and <see cref="QuorumLocks"/> as singletons.</summary>
+    /// <summary>
+    /// Adds <see cref="QuorumClient"/>, <see cref="QuorumStore"/>, <see cref="QuorumLeases"/> and <see cref="QuorumLocks"/> as singletons.
+    /// </summary>
     /// <param name="builder">The host's builder.</param>
     /// <param name="connection">The name of an entry in <c>ConnectionStrings</c>, or a connection string.</param>
     /// <returns>The same builder.</returns>
@@ -54,7 +56,9 @@ public static class QuorumClientHostingExtensions
             from => Read(from.GetSection(section.Path)));
     }
 
-    /// <summary>Adds <see cref="QuorumClient"/>, its <see cref="QuorumStore"/> and <see cref="QuorumLocks"/> as singletons.</summary>
+    /// <summary>
+    /// Adds <see cref="QuorumClient"/>, <see cref="QuorumStore"/>, <see cref="QuorumLeases"/> and <see cref="QuorumLocks"/> as singletons.
+    /// </summary>
     /// <param name="services">The service collection.</param>
     /// <param name="options">The settings.</param>
     /// <returns>The same service collection.</returns>

@@ -19,22 +19,49 @@ internal sealed class RaftLeadership(IEmbeddedNode node, string derivedName, ILo
     private readonly ByteString _name = ByteString.CopyFromUtf8(derivedName);
 
     public Task RunAsync(Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop) =>
-        node.WhileLeadingAsync((term, leading) => LeadAsync(work, term, leading), QuorumLockOptions.DefaultMaxStall, stop);
+        node.WhileLeadingAsync((term, leading) => LeadAsync(work, term, leading), RenewedLease.DefaultMaxStall, stop);
 
     private async Task LeadAsync(Func<LeaderTerm, CancellationToken, Task> work, LeaderTerm term, CancellationToken leading)
     {
+        var fence = new RaftTermFence(node, term.Number);
+        await FenceOffPredecessorAsync(fence, leading).ConfigureAwait(false);
         while (true)
         {
             await WaitForLockAsync(isHeld: false, leading).ConfigureAwait(false);
             using var running = CancellationTokenSource.CreateLinkedTokenSource(leading);
             var taken = WaitForLockAsync(isHeld: true, running.Token);
-            var working = work(term, running.Token);
+            var working = work(term with { StillHeld = fence.Condition }, running.Token);
             await Task.WhenAny(working, taken).ConfigureAwait(false);
             await running.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
             // The work logs its own errors.
             await Task.WhenAll(working, taken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!taken.IsCompletedSuccessfully) return;
+        }
+    }
+
+    private async Task FenceOffPredecessorAsync(RaftTermFence fence, CancellationToken cancellationToken)
+    {
+        var backoff = Backoff.Patient();
+        var hasLogged = false;
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            try
+            {
+                await fence.DeleteOtherMarkerAsync(cancellationToken).ConfigureAwait(false);
+                return;
+            }
+            catch (QuorumException error)
+            {
+                if (!error.IsTransient && !hasLogged)
+                {
+                    hasLogged = true;
+                    log.LogWarning("Cannot start the leader service yet, and will retry: {Reason}", error.Message);
+                }
+
+                await backoff.PauseAsync(cancellationToken).ConfigureAwait(false);
+            }
         }
     }
 

@@ -135,7 +135,7 @@ internal sealed class LockQueueModel
         var held = (await caller.Request)!;
         if (_gateway.Fault is null) (await held.ReleaseAsync()).ShouldBeTrue();
         await held.DisposeAsync();
-        _expectations.Add(() => (held.IsHeld, held.Lost.IsCancellationRequested).ShouldBe((false, false)));
+        _expectations.Add(() => (held.IsHeld, held.Lost.IsCancellationRequested).ShouldBe((false, true)));
     }
 
     /// <summary>A holder learns of it without asking. A waiter queues again.</summary>

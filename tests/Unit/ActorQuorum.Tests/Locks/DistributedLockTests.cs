@@ -35,6 +35,7 @@ public sealed class DistributedLockTests : IAsyncLifetime
             .Message.ShouldStartWith("The lock a could not be acquired");
         await handle.DisposeAsync();
         await handle.DisposeAsync();
+        handle.HandleLostToken.IsCancellationRequested.ShouldBeFalse();
         var next = (QuorumDistributedLockHandle)await Lock.AcquireAsync().AsTask().InTime();
         next.FencingToken.ShouldBeGreaterThan(handle.FencingToken);
 

@@ -95,14 +95,13 @@ public sealed class LockRequestEndTests : SimulatedLockTests
         await PassAsync(isWatched ? 0.1 : 0);
         await Store.PutAsync(held.Key.Memory, "new", keepsLease ? held.LeaseId : 0);
         await PassAsync(0.1);
+        held.Lost.IsCancellationRequested.ShouldBe(!keepsLease);
         (await held.ReleaseAsync()).ShouldBe(keepsLease);
 
         var requests = Gateway.Requests;
         await held.DisposeAsync();
         await PassAsync(0.1);
         Gateway.Requests.ShouldBe(requests, "a released lock sends nothing more");
-        await Locks.DisposeAsync();
-        held.Lost.IsCancellationRequested.ShouldBe(!keepsLease);
     });
 
     [Theory, AllCombinations]

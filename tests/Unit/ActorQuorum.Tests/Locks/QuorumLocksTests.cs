@@ -35,7 +35,7 @@ public sealed class QuorumLocksTests : IAsyncLifetime
         held.IsHeld.ShouldBeFalse();
         await using var next = (await others.TryAcquireAsync("a", TimeSpan.FromSeconds(30)).InTime()).ShouldNotBeNull();
         next.FencingToken.ShouldBeGreaterThan(held.FencingToken);
-        held.Lost.IsCancellationRequested.ShouldBeFalse();
+        held.Lost.IsCancellationRequested.ShouldBeTrue();
     }
 
     /// <summary>

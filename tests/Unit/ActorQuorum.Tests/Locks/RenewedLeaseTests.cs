@@ -1,5 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Locks;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;

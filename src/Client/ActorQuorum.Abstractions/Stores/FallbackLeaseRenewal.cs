@@ -1,6 +1,6 @@
 using ActorQuorum.Scheduling;
 
-namespace ActorQuorum.Locks;
+namespace ActorQuorum.Stores;
 
 /// <summary>
 /// The fallback with which <see cref="RenewedLease"/> survives thread pool starvation: it sends keep-alives from a dedicated thread while

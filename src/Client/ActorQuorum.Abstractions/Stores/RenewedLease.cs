@@ -1,12 +1,11 @@
 using System.Diagnostics;
 using ActorQuorum.Scheduling;
-using ActorQuorum.Stores;
 
-namespace ActorQuorum.Locks;
+namespace ActorQuorum.Stores;
 
 /// <summary>
-/// The client side of a lease: it sends keep-alives until it is disposed, and notifies its owner before the lease can expire. Locks and
-/// other leased keys are built on it.
+/// The client side of a lease: it sends keep-alives until it is disposed, and notifies its owner before the lease can expire. Locks,
+/// registrations and <see cref="HeldLease"/> are built on it.
 /// </summary>
 /// <remarks>
 /// The TTL is measured from when the last successful request was sent, so that this process stops relying on the lease before the cluster
@@ -36,6 +35,10 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     // The leader's clock may run faster than the local clock, so treat the lease as lost slightly early.
     private const double LostAfter = 0.9;
+
+    public static readonly TimeSpan DefaultMaxStall = TimeSpan.FromSeconds(45);
+    public static readonly TimeSpan MinTimeToLive = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan MaxTimeToLive = TimeSpan.FromDays(1);
 
     // Other processes observe renewals to find out whether a lock holder is alive, so renew frequently even if the TTL is long.
     private static readonly TimeSpan s_maxRenewInterval = TimeSpan.FromSeconds(2);
@@ -152,30 +155,33 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
     public static async Task<RenewedLease> GrantAsync(
-        QuorumLeases leases, TimeSpan timeToLive, TimeProvider time, TimeSpan? maxStall = null)
+        QuorumLeases leases, TimeSpan timeToLive, TimeProvider time, TimeSpan? maxStall = null,
+        CancellationToken cancellationToken = default)
     {
         var epoch = leases.Epoch;
 
         // The epoch is the period in which the client uses one cluster. After a switch to a restored cluster, wait until other clients have
         // had time to stop using their old locks.
-        if (epoch is not null) await epoch.Settled.AnyContext();
+        if (epoch is not null) await epoch.Settled.WaitAsync(cancellationToken).AnyContext();
 
         // Stop waiting once the new lease would already count as lost. A response can take that long if the leader is partitioned.
         using var timeout = new CancellationTokenSource(timeToLive * LostAfter, time);
+        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var sentAt = time.GetTimestamp();
         try
         {
-            var id = await leases.GrantAsync(timeToLive, cancellationToken: timeout.Token).AnyContext();
-            var lease = new RenewedLease(leases, id, timeToLive, sentAt, time, epoch, maxStall ?? QuorumLockOptions.DefaultMaxStall);
+            var id = await leases.GrantAsync(timeToLive, cancellationToken: attempt.Token).AnyContext();
+            var lease = new RenewedLease(leases, id, timeToLive, sentAt, time, epoch, maxStall ?? DefaultMaxStall);
             if (lease.IsValid) return lease;
             await lease.DisposeAsync().AnyContext();
         }
         catch (OperationCanceledException)
         {
             // If the lease is granted anyway, it expires on its own.
+            cancellationToken.ThrowIfCancellationRequested();
         }
 
-        if (epoch is { HasEnded: true }) return await GrantAsync(leases, timeToLive, time, maxStall).AnyContext();
+        if (epoch is { HasEnded: true }) return await GrantAsync(leases, timeToLive, time, maxStall, cancellationToken).AnyContext();
         if (leases.Outage is { } outage) throw new QuorumException(QuorumError.TimedOut, outage.Message) { Cause = outage.Cause };
         throw new QuorumException(
             QuorumError.TimedOut, $"the cluster took longer than {timeToLive.TotalSeconds:0.#} s to grant a lease; try again later");

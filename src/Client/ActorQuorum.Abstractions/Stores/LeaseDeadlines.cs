@@ -1,4 +1,4 @@
-namespace ActorQuorum.Locks;
+namespace ActorQuorum.Stores;
 
 /// <summary>
 /// The local deadlines of a <see cref="RenewedLease"/> if no further keep-alive succeeds, as <see cref="TimeProvider"/> timestamps.
