@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        proofs: [raft, constant sick, journal, client, storm hosts, coverage fresh, bugs, fuzz aot, akka bank growth, sql, pressure]
+        proofs: [raft, constant sick, journal, client, storm hosts, coverage fresh, bugs, fuzz aot aotjobs, akka bank growth, sql, pressure]
     runs-on: ubuntu-latest
     timeout-minutes: 240
     steps:

@@ -13,7 +13,7 @@ namespace ActorQuorum.DefaultSuite.Tests;
 public sealed class LongestTestsFirst : ITestCollectionOrderer
 {
     // The lists have parts of the names of test collections.
-    private static readonly string[] s_simulations = [".Tests.Randomized.", ".Api.Tests.Partitions.", "PartitionTests."];
+    private static readonly string[] s_simulations = [".Tests.Randomized.", ".Api.Tests.Partitions.", "PartitionTests.", "JobQueue."];
 
     private static readonly string[] s_longest =
         ["SharedNode", ".QuorumLocksTests", ".EnqueueTests", ".BackupTests", ".TutorialTests", ".CSharpTests"];

@@ -44,6 +44,8 @@ $proofs = [ordered]@{
         '--environment', "NATIVE_AQ=$PWD/$runs/native/aq"), '(Failed|Passed|Skipped): +\d+'
     aot      = ('publish', 'samples/Shop', '-c', 'Release', '--use-current-runtime', '-p:Native=true', '-p:TrimmerSingleWarn=false',
         '-o', "$runs/shop"), 'IL\d{4}'
+    aotjobs  = ('publish', 'samples/JobQueue', '-c', 'Release', '--use-current-runtime', '-p:Native=true', '-p:TrimmerSingleWarn=false',
+        '-o', "$runs/jobs"), 'IL\d{4}'
     moves    = ('test', 'tests/EndToEnd/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'SeededMoveTests',
         '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
     copies   = ('test', 'tests/Unit/ActorQuorum.AkkaHosting.Tests', '--no-build', '--filter', 'Any_rows_return_unchanged',

@@ -31,7 +31,7 @@ internal static partial class ExampleDrivers
 
     private const string GetSystem = "var system = host.Services.GetRequiredService<ActorSystem>();";
 
-    /// <summary>The drivers by the name of the example's class.</summary>
+    /// <summary>The drivers by the name of the example's class, or by the file that it is copied from.</summary>
     private static readonly Dictionary<string, string> s_drivers = new()
     {
         ["HealthSetup"] = InHost(
@@ -61,6 +61,13 @@ internal static partial class ExampleDrivers
                 public Task SaveAsync(object evt, string offset) => Task.FromResult(_offset = offset);
             }
             """),
+        ["samples/JobQueue/WorkQueue.cs"] = """
+            var store = new QuorumClient("127.0.0.1:2391").Store;
+            var queue = new WorkQueue<int, int>(store, store.AsJson<int>(), store.AsJson<int>(), TimeProvider.System);
+            await queue.EnqueueAsync("a", 1);
+            using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(20), TimeProvider.System);
+            await queue.WorkAsync((job, _) => Task.FromResult(job), stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            """,
         ["Tolerant"] = WithActors("akka.WithQuorumPersistence();", $$"""
             {{WriteDeposit}}
             await Task.Delay(TimeSpan.FromSeconds(1), TimeProvider.System);
@@ -75,7 +82,8 @@ internal static partial class ExampleDrivers
         var code = example.Block.Text;
         var driver = Registration().Match(code) is { Success: true } registration
             ? InHost($"builder.Services.{registration.Groups["call"].Value};")
-            : s_drivers.GetValueOrDefault(StaticClass().Match(code).Groups["name"].Value);
+            : s_drivers.GetValueOrDefault(StaticClass().Match(code).Groups["name"].Value)
+                ?? s_drivers.GetValueOrDefault(example.Block.Source);
         return driver is null ? null : $"{Usings}\n{driver}";
     }
 

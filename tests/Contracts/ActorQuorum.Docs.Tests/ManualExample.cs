@@ -50,7 +50,7 @@ internal sealed partial record ManualExample(Page Page, CodeBlock Block)
     private static partial Regex Competition();
 
     [GeneratedRegex(
-        @"^(while \(true\)|while \(await TryWriteAsync|await foreach .*FollowAsync|await system.WhenTerminated)",
+        @"^(while \(true\)|await foreach .*(FollowAsync|ListAndWatchAsync)|await system.WhenTerminated)",
         RegexOptions.Multiline)]
     private static partial Regex EndlessLoop();
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorQuorum.Client;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Samples;
@@ -108,6 +109,22 @@ public sealed class SampleTests : IAsyncLifetime
     [Fact]
     public Task A_worker_that_runs_on_the_leader_only() =>
         Programs.ShouldWorkOnTheLeaderOnlyAsync("LeaderOnlyWorker", @", counted by n\d in term (\d+)");
+
+    [Fact]
+    public async Task A_job_queue()
+    {
+        await using var cluster = new RealCluster(1);
+        await cluster.StartAsync();
+        var worker = Programs.Start("JobQueue", cluster.Endpoints);
+        var producer = Programs.Start("JobQueue", cluster.Endpoints, "essay-1", "to be or not to be");
+
+        await worker.WaitForOutputAsync("counting the words of 'to be or not to be'");
+
+        using var client = new QuorumClient(cluster.Endpoints);
+        await Eventually.ShouldBeAsync(
+            async () => $"{(await client.Store.GetAsync("results/essay-1"))?.Value}" == """{"Words":6}""", "the result is stored");
+        (await producer.WaitForExitAsync()).ShouldBe(0, producer.ToString());
+    }
 
     [Fact]
     public async Task A_lock_whose_holder_was_paused()
