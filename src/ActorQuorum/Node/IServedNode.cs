@@ -69,9 +69,10 @@ internal interface IServedNode : IWatchSource
     /// </summary>
     /// <remarks>
     /// Await the result exactly once. A request that is not admitted throws synchronously. The node takes ownership of a command's array
-    /// and may write to the bytes before the command, so pass each command only once.
+    /// and may write to the bytes before the command, so pass each command only once. A command that has waited for a leader or for
+    /// admission fails without effect after <c>maxWait</c>, if that is shorter than <c>limits.request-timeout</c>.
     /// </remarks>
-    ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
+    ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, TimeSpan? maxWait, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="ProposeInBatchAsync"/>
     ValueTask<CommandResult> QueryInBatchAsync(

@@ -56,7 +56,8 @@ public sealed partial class QuorumNode
                 cancellationToken),
             _options.Limits.RequestTimeout, cancellationToken);
 
-    private async Task<CommandResult> ProposeExpensiveAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    private async Task<CommandResult> ProposeExpensiveAsync(
+        ReadOnlyMemory<byte> command, TimeSpan? maxWait, CancellationToken cancellationToken)
     {
         if (!await _expensiveWriteSlot.WaitAsync(_options.Limits.RequestTimeout, cancellationToken).ConfigureAwait(false))
             throw TooManyExpensiveRequests();
@@ -67,6 +68,7 @@ public sealed partial class QuorumNode
             // log.
             var check = await _instance.AskAsync(new(RequestKind.Query, default, cancellationToken)
             {
+                MaxWait = maxWait,
                 Read = (view, _) => new(Scheduler.RunOnNewThread(
                     () => view.RejectIfExcessive(command) ?? new(0, null, view.Revision, default))),
             }).ConfigureAwait(false);

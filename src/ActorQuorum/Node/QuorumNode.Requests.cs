@@ -24,7 +24,7 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
 
     /// <inheritdoc/>
     public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-        await ProposeAsync(Copy(command, WriteEnvelope.NumberBytes), null, cancellationToken).ConfigureAwait(false);
+        await ProposeAsync(Copy(command, WriteEnvelope.NumberBytes), batcher: null, maxWait: null, cancellationToken).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public async Task<CommandResult> QueryAsync(
@@ -34,8 +34,9 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
     void IUrgentQueryHandler.QueryWithoutPool(UrgentQuery query) =>
         _instance.AskWithoutPool(query);
 
-    ValueTask<CommandResult> IServedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        ProposeAsync(command, _batcher, cancellationToken);
+    ValueTask<CommandResult> IServedNode.ProposeInBatchAsync(
+        ReadOnlyMemory<byte> command, TimeSpan? maxWait, CancellationToken cancellationToken) =>
+        ProposeAsync(command, _batcher, maxWait, cancellationToken);
 
     ValueTask<CommandResult> IServedNode.QueryInBatchAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken) =>
@@ -52,9 +53,9 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
     }
 
     private ValueTask<CommandResult> ProposeAsync(
-        ReadOnlyMemory<byte> command, CompletionBatcher? batcher, CancellationToken cancellationToken)
+        ReadOnlyMemory<byte> command, CompletionBatcher? batcher, TimeSpan? maxWait, CancellationToken cancellationToken)
     {
-        var call = new LocalCall(RequestKind.Command, command, cancellationToken) { Batches = batcher };
+        var call = new LocalCall(RequestKind.Command, command, cancellationToken) { Batches = batcher, MaxWait = maxWait };
         return RequestCost.NeedsEstimate(command)
             ? EstimateAndProposeAsync(call)
             : _instance.AskAsync(call, Admit(command, cancellationToken));
@@ -76,7 +77,7 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
         }
 
         return isExpensive
-            ? await ProposeExpensiveAsync(call.Payload, call.CancellationToken).ConfigureAwait(false)
+            ? await ProposeExpensiveAsync(call.Payload, call.MaxWait, call.CancellationToken).ConfigureAwait(false)
             : await _instance.AskAsync(call).ConfigureAwait(false);
     }
 

@@ -24,9 +24,12 @@ internal sealed class BatchReply(Request[] puts) : IReplyTo
     {
         var buffer = PutBatch.Encode(puts, static put => put.Payload, headroomBytes: WriteEnvelope.NumberBytes);
         var command = buffer.AsMemory(WriteEnvelope.NumberBytes);
+        TimeSpan? shortestWait = null;
+        foreach (var put in puts)
+            if (shortestWait is null || put.MaxWait < shortestWait) shortestWait = put.MaxWait;
         var batch = new Request(puts[0].Kind, Consistency.Linearizable, command, puts[0].Timeout, new BatchReply([.. puts]))
         {
-            OwnsHeadroom = true,
+            OwnsHeadroom = true, MaxWait = shortestWait,
         };
         foreach (var put in puts) put.Batch = batch;
         return batch;

@@ -92,6 +92,7 @@ internal sealed class PendingRequests(Replica replica)
     {
         (request.Stage, request.Hold) = (RequestStage.Waiting, hold);
         _waiting[request.Id] = request;
+        if (request.OverdueAt < _firstDeadline) _firstDeadline = request.OverdueAt;
     }
 
     /// <summary>
@@ -240,13 +241,21 @@ internal sealed class PendingRequests(Replica replica)
         _firstDeadline = TimeSpan.MaxValue;
         foreach (var request in All())
         {
-            if (request.Deadline > now)
+            if (request.OverdueAt > now)
             {
-                if (request.Deadline < _firstDeadline) _firstDeadline = request.Deadline;
+                if (request.OverdueAt < _firstDeadline) _firstDeadline = request.OverdueAt;
                 continue;
             }
 
-            var (error, message) = ExplainTimeout(request, leader, $"{request.Timeout.TotalSeconds:0.###} s");
+            // A batch is overdue with its most impatient put, but its other puts may wait longer.
+            if (request.Deadline > now && Split(request) is { } puts)
+            {
+                foreach (var put in puts) Defer(put);
+                continue;
+            }
+
+            var waited = request.Timeout - (request.Deadline - request.OverdueAt);
+            var (error, message) = ExplainTimeout(request, leader, $"{waited.TotalSeconds:0.###} s");
             if (request.Hold is not { Reason: not null } && FindStartupProblem(leader) is { } start)
                 message = error == QuorumError.OutcomeUnknown
                     ? $"{start.Description} The command may or may not take effect: read the data before you retry."

@@ -88,6 +88,12 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     public TimeSpan Timeout { get; } = timeout;
 
+    /// <summary>
+    /// How long the request may wait for a leader or for admission, if its caller gives up before <see cref="Timeout"/>. Failing it by then
+    /// tells the caller that it had no effect, which the caller's own timeout would not.
+    /// </summary>
+    public TimeSpan? MaxWait { get; init; }
+
     public IReplyTo ReplyTo { get; } = replyTo;
 
     /// <summary>Whether a follower forwarded the request to this node. A request is never forwarded twice.</summary>
@@ -112,6 +118,10 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     public bool IsCountedAsLarge { get; set; }
 
     public TimeSpan Deadline { get; set; }
+
+    /// <summary>When the request fails if it stays in its stage. <see cref="MaxWait"/> applies only while it has had no effect.</summary>
+    public TimeSpan OverdueAt =>
+        MaxWait < Timeout && Stage == RequestStage.Waiting && !MayBeApplied ? Deadline - Timeout + MaxWait.Value : Deadline;
 
     public RequestStage Stage { get; set; }
 

@@ -145,7 +145,8 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
         return AnswerAsync(() => _store.View.Query(query), cancellationToken, isBlocked, isCounted: !isForStatus);
     }
 
-    public ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+    public ValueTask<CommandResult> ProposeInBatchAsync(
+        ReadOnlyMemory<byte> command, TimeSpan? maxWait, CancellationToken cancellationToken) =>
         new(ProposeAsync(command, cancellationToken));
 
     public ValueTask<CommandResult> QueryInBatchAsync(

@@ -17,6 +17,9 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
     /// <inheritdoc cref="Request.IsFromNode"/>
     public bool IsFromNode { get; init; }
 
+    /// <inheritdoc cref="Request.MaxWait"/>
+    public TimeSpan? MaxWait { get; init; }
+
     /// <summary>Completes the call as part of a batch. Null if the caller's continuation might block.</summary>
     public CompletionBatcher? Batches { get; init; }
 
@@ -82,7 +85,7 @@ internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory)
         // OwnsHeadroom lets the node write a header into the spare bytes before the payload.
         _sent = (actors, new(_call.Kind, _call.Consistency, _call.Payload, timeout, this)
         {
-            OwnsHeadroom = true, IsFromNode = _call.IsFromNode,
+            OwnsHeadroom = true, IsFromNode = _call.IsFromNode, MaxWait = _call.MaxWait,
         });
         actors.Submit(_sent.Request, isFromServer);
         _cancellation = _call.CancellationToken.UnsafeRegister(static (self, token) => ((LocalRequest)self!).Cancel(token), this);

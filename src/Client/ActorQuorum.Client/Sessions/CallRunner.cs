@@ -119,6 +119,7 @@ internal sealed class CallRunner(Session session)
         {
             var metadata = new Metadata { { WriteEnvelope.NumberHeader, number!.Bytes } };
             if (rules.IdempotencyKey is { } key) metadata.Add(WriteEnvelope.BinaryKeyHeader, key);
+            foreach (var header in options.Headers ?? Metadata.Empty) metadata.Add(header);
             return start(target, options.WithHeaders(metadata));
         }
 

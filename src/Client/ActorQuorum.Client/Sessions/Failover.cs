@@ -57,6 +57,9 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     /// <summary>The minimum time that must remain for another round.</summary>
     private static readonly TimeSpan s_minRoundTime = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>The time that a node without a leader needs to reject a write before the client's deadline.</summary>
+    private static readonly TimeSpan s_rejectionTime = TimeSpan.FromSeconds(1);
+
     private Endpoint? _next = rules.First;
     private long _startedAt = rules.Deadline.StartedAt;
     private int _attempts;
@@ -95,6 +98,13 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     /// </summary>
     private bool NeedsProbes => !rules.SkipsProbes && (IsStream || session.Count > 1);
 
+    /// <summary>
+    /// Whether a write has had no effect so far, and is so close to its deadline that another attempt could make its outcome unknown. With
+    /// a short timeout, only the last quarter counts as close.
+    /// </summary>
+    private bool IsTooLateToAwaitLeader => rules.RetryMode is RetryMode.Deduplicated or RetryMode.AfterNoEffect && InDoubtFailure is null
+        && Limit - Elapsed < s_rejectionTime && Limit - Elapsed < Limit / 4;
+
     public FailoverStep Next()
     {
         if (_finalFailure is not null) return new FailoverStep.GiveUp(_finalFailure);
@@ -115,6 +125,8 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         var round = _round ??= BeginRound();
         if (round.Waiting.Count == 0 && round.Pass == Pass.Quick) round.Begin(Pass.Slow, round.Slow);
         if (round.Waiting.Count == 0 && round.Pass == Pass.Slow) round.Begin(Pass.Leaderless, round.Leaderless);
+        while (round.Pass == Pass.Leaderless && IsTooLateToAwaitLeader && round.Waiting.TryDequeue(out var skipped))
+            Record(new(CallFailure.NotAccepted, EtcdErrors.NoLeader) { Address = skipped.Address });
         if (!round.Waiting.TryDequeue(out var endpoint)) return EndRound(round);
         return NeedsProbes && round.Pass != Pass.Leaderless
             ? new FailoverStep.Probe(endpoint, GetProbeTimeout(round.Pass))

@@ -40,7 +40,9 @@ internal sealed class SupervisedAttempt<T>(
     private readonly ClusterEpoch _epoch = session.Home.Epoch;
     private volatile AsyncUnaryCall<T>? _original;
     private volatile bool _hasPassedCheck;
-    private volatile bool _hasHedged;
+
+    /// <summary>The hedged copies that were sent, except for those that are known to have had no effect.</summary>
+    private int _copiesInDoubt;
 
     private bool IsResponseArriving => _original?.ResponseHeadersAsync.IsCompletedSuccessfully == true;
 
@@ -81,7 +83,7 @@ internal sealed class SupervisedAttempt<T>(
         {
             return await first.AnyContext();
         }
-        catch (Exception e) when (_hasHedged && rules.RetryMode == RetryMode.Deduplicated
+        catch (Exception e) when (Volatile.Read(ref _copiesInDoubt) > 0 && rules.RetryMode == RetryMode.Deduplicated
             && e is CallFailedException { IsFromStateMachine: false } or ObjectDisposedException)
         {
             // The outcome is unknown, because a hedged copy may have taken effect despite this error.
@@ -150,11 +152,15 @@ internal sealed class SupervisedAttempt<T>(
 
     private async Task SendHedgeAsync(TaskCompletionSource<T> outcome, CancellationToken cancellationToken)
     {
-        _hasHedged = true;
+        Interlocked.Increment(ref _copiesInDoubt);
         try
         {
             endpoint.Login?.AbandonSlowAttempt(endpoint.Calls);
-            outcome.TrySetResult(await endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken).AnyContext());
+            outcome.TrySetResult(await endpoint.CallAsync(StartCopy, rules.Deadline.Remaining, cancellationToken).AnyContext());
+        }
+        catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.NotAccepted)
+        {
+            Interlocked.Decrement(ref _copiesInDoubt);
         }
         catch (CallFailedException e) when (e.Failure == CallFailure.Rejected && !IsDueToOriginal(e))
         {
@@ -169,6 +175,13 @@ internal sealed class SupervisedAttempt<T>(
             session.EndHedge();
         }
     }
+
+    /// <summary>
+    /// A node without a leader must reject the copy of a write at once. If it held the copy, the client would have to cancel it later, and
+    /// could not know that the write had no effect.
+    /// </summary>
+    private AsyncUnaryCall<T> StartCopy(Endpoint target, CallOptions options) =>
+        start(target, rules.RetryMode == RetryMode.Deduplicated ? options.WithHeaders(WatchProtocol.RequireLeader) : options);
 
     /// <summary>
     /// Whether a copy was rejected only because of the original call, in which case the rejection is ignored. The original may have used up

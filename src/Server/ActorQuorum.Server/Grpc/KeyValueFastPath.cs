@@ -50,14 +50,17 @@ internal sealed class KeyValueFastPath(
                 return;
             }
 
+            var expiresAt = DateTime.MaxValue;
             if (timeout > TimeSpan.Zero)
             {
+                var timeLeft = GetTimeLeft(timeout, startedAt);
+                expiresAt = DateTime.UtcNow + timeLeft;
                 deadline = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-                deadline.CancelAfter(GetTimeLeft(timeout, startedAt));
+                deadline.CancelAfter(timeLeft);
             }
 
             var cancellationToken = deadline?.Token ?? aborted;
-            call.Begin(route.Method.FullName, DateTime.MaxValue, cancellationToken);
+            call.Begin(route.Method.FullName, expiresAt, cancellationToken);
             if (!isComplete) ExpectEnd(body, await body.ReadAsync(cancellationToken));
 
             // GetTimeLeft throws if the deadline has passed. Check it here, because the cancellation timer can fire late on a busy machine.

@@ -207,8 +207,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 
     private async Task<ResponseHeader> ChangeAsync(AuthChange change, ServerCallContext context)
     {
-        var command = WriteMetadata.Wrap(Command.Encode(CommandKind.Auth, change, access.GetCaller(context)), context);
-        return node.HeaderAt((await node.ProposeAsync(command, context.CancellationToken)).OrThrow().Revision);
+        var command = Command.Encode(CommandKind.Auth, change, access.GetCaller(context));
+        return node.HeaderAt((await node.ProposeForAsync(context, command)).OrThrow().Revision);
     }
 
     /// <summary>Reads the users and roles linearizably.</summary>

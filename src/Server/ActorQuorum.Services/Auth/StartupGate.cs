@@ -90,7 +90,10 @@ internal sealed class StartupGate : IDisposable
 
     private bool HasHadLeader()
     {
-        if (!_hadLeader.Task.IsCompleted && !_node.Status.Leader.IsNone) _hadLeader.TrySetResult();
+        if (_hadLeader.Task.IsCompleted) return true;
+
+        // The node may have had a leader, and lost it again, before this server was created.
+        if (!_node.Status.Leader.IsNone || _served?.View?.CatchUp.IsComplete == true) _hadLeader.TrySetResult();
         return _hadLeader.Task.IsCompleted;
     }
 

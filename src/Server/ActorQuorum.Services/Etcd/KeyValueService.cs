@@ -22,6 +22,9 @@ internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consist
     public Requester? Requester { get; init; }
 
     public AuditedRemoval? Removal { get; init; }
+
+    /// <summary>How long a command may wait for a leader (see <see cref="ClientWrites"/>).</summary>
+    public TimeSpan? MaxWait { get; init; }
 }
 
 /// <summary>A bulk deletion or compaction (<see cref="BulkRemoval"/>) to record in the audit log, with the user who requested it.</summary>
@@ -54,6 +57,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return new(read is null ? WriteMetadata.Wrap(bytes, call) : bytes, read, call.IsJson)
         {
             Requester = call.Trace,
+            MaxWait = read is null ? ClientWrites.GetMaxWait(call) : null,
             Removal = removal is null ? null : new(removal, caller.User ?? call.Certificate?.Name),
         };
     }
@@ -74,12 +78,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         if (request.Read is { } read)
             return _batchingNode?.QueryInBatchAsync(request.Bytes, read, request.Requester, cancellationToken)
                 ?? new(node.QueryAsync(request.Bytes, read, cancellationToken));
-
-        // ProposeInBatchAsync resumes the callers of many writes one after another on one thread. Do not use it for JSON, because
-        // converting a very large response would delay the other callers.
-        return _batchingNode is null || request.IsJson
-            ? new(node.ProposeAsync(request.Bytes, cancellationToken))
-            : _batchingNode.ProposeInBatchAsync(request.Bytes, cancellationToken);
+        return ClientWrites.ProposeAsync(node, request.Bytes, request.MaxWait, request.IsJson, cancellationToken);
     }
 
     /// <summary>

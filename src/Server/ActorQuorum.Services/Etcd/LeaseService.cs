@@ -22,8 +22,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
         var id = request.ID == 0 ? QuorumLeases.NewLeaseId() : request.ID;
-        var command = WriteMetadata.Wrap(LeaseRequests.Grant(id, request.TTL, access.GetCaller(context)), context);
-        var result = await node.ProposeAsync(command, context.CancellationToken);
+        var result = await node.ProposeForAsync(context, LeaseRequests.Grant(id, request.TTL, access.GetCaller(context)));
         var response = LeaseGrantResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
         response.Header = node.HeaderAt(result.Revision);
         return response;
@@ -31,8 +30,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
 
     public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
     {
-        var command = WriteMetadata.Wrap(LeaseRequests.Revoke(request.ID, access.GetCaller(context)), context);
-        var result = await node.ProposeAsync(command, context.CancellationToken);
+        var result = await node.ProposeForAsync(context, LeaseRequests.Revoke(request.ID, access.GetCaller(context)));
         return new() { Header = node.HeaderAt(result.OrThrow().Revision) };
     }
 

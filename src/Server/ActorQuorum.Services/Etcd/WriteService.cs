@@ -51,9 +51,9 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
         // A valid journal command says where the journal's keys are stored. Reject any other before it reaches the Raft log.
         if (JournalCommands.ReadKeyLayout(kind, request.Batch.Memory) is null) throw Rejection.MalformedMessage.ToException();
         if (kind == CommandKind.Append) CallAccess.ThrowIf(OutdatedPluginGuard.CheckAppend(request.Batch.Span));
-        var command = WriteMetadata.Wrap(Command.Encode(kind, request.Batch.Span, access.GetCaller(context)), context);
+        var command = Command.Encode(kind, request.Batch.Span, access.GetCaller(context));
         LogText.SaveInTrace(command, ClientCall.Of(context).Trace);
-        var result = await node.ProposeAsync(command, context.CancellationToken);
+        var result = await node.ProposeForAsync(context, command);
 
         // The payload lists the parts of the batch that the journal has rejected.
         return new() { Refused = UnsafeByteOperations.UnsafeWrap(result.OrThrow().Payload) };
@@ -64,10 +64,10 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
         // Authorize here first, because the leader's error would reveal to an unauthorized caller which processors exist.
         var caller = access.GetCaller(context);
         CallAccess.ThrowIf(AccessRules.CheckRoot(access.State, caller));
-        var command = WriteMetadata.Wrap(Command.Encode(CommandKind.Process, request, caller), context);
+        var command = Command.Encode(CommandKind.Process, request, caller);
         try
         {
-            var payload = (await node.ProposeAsync(command, context.CancellationToken)).OrThrow().Payload;
+            var payload = (await node.ProposeForAsync(context, command)).OrThrow().Payload;
             memory.Reserve(payload.Length, context, Rejection.ResponseLost);
             return new() { Result = UnsafeByteOperations.UnsafeWrap(payload) };
         }

@@ -121,7 +121,11 @@ internal sealed class StreamedCallExecutor(
             : keys.Prepare(kind, RequestBuffer.Create(new(call.Request.Memory)), caller);
         return request.Read is not null || call.Number.IsEmpty
             ? request
-            : request with { Bytes = WriteMetadata.AddNumber(request.Bytes, call.Number.Span) };
+            : request with
+            {
+                Bytes = WriteMetadata.AddNumber(request.Bytes, call.Number.Span),
+                MaxWait = call.TimeoutMs > 0 ? ClientWrites.GetMaxWait(TimeSpan.FromMilliseconds(call.TimeoutMs)) : null,
+            };
     }
 
     private StreamedAnswer ToResponse(CommandKind kind, CommandResult result)

@@ -36,6 +36,8 @@ public sealed partial class SimulatedCluster
         SubmitRequest(node, RequestKind.Lease, Consistency.Serializable, LeaseRequests.KeepAlive(id), timeoutSeconds);
 
     /// <summary>Sends an encoded request. The revision of a response about a lease is not checked.</summary>
-    internal SimulatedRequest Send(SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload) =>
-        SubmitRequest(node, kind, kind == RequestKind.Lease ? Consistency.Serializable : consistency, payload, timeoutSeconds: 5);
+    internal SimulatedRequest Send(
+        SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds = 5,
+        TimeSpan? maxWait = null) =>
+        SubmitRequest(node, kind, kind == RequestKind.Lease ? Consistency.Serializable : consistency, payload, timeoutSeconds, maxWait);
 }

@@ -83,7 +83,8 @@ public sealed partial class SimulatedCluster
     internal long LatestRevision => _nodes.Where(node => node.IsRunning).Select(node => node.Revision).DefaultIfEmpty().Max();
 
     private SimulatedRequest SubmitRequest(
-        SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds)
+        SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds,
+        TimeSpan? maxWait = null)
     {
         ArgumentNullException.ThrowIfNull(node);
 
@@ -96,7 +97,8 @@ public sealed partial class SimulatedCluster
         {
             IsWrite = kind == RequestKind.Command,
             SlowReads = SlowReads,
-            Submit = reply => node.Actors!.Submit(sent = new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), reply)),
+            Submit = reply => node.Actors!.Submit(
+                sent = new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), reply) { MaxWait = maxWait }),
             CancelOnNode = () => node.Actors!.Cancel(sent!),
         };
         _requests.Add(request);

@@ -28,6 +28,7 @@ internal sealed class SimulatedCall
     private readonly ClientRouter _router;
     private readonly ClientLink _link;
     private readonly SimulatedProcess _process;
+    private readonly DateTime? _deadline;
     private readonly CancellationTokenSource _reset = new();
     private readonly CancellationTokenRegistration[] _cancellations = [];
 
@@ -43,9 +44,8 @@ internal sealed class SimulatedCall
         _link = link;
         _process = process;
         _cancellations = [options.CancellationToken.Register(Cancel), closed.Register(Cancel)];
-        if (options.Deadline is not { } deadline) return;
-        var timeLeft = TimeSpan.FromTicks(Math.Max(0, (deadline - Scheduler.UtcNow).Ticks));
-        process.After(process.Clock.ToVirtual(timeLeft), () => End(new(StatusCode.DeadlineExceeded, "")));
+        _deadline = options.Deadline;
+        if (TimeLeft is { } timeLeft) process.After(process.Clock.ToVirtual(timeLeft), () => End(new(StatusCode.DeadlineExceeded, "")));
     }
 
     public CallInbox Responses { get; } = new();
@@ -57,6 +57,8 @@ internal sealed class SimulatedCall
 
     private TimeSpan Now => _router.Cluster.Now;
 
+    private TimeSpan? TimeLeft => _deadline is { } deadline ? TimeSpan.FromTicks(Math.Max(0, (deadline - Scheduler.UtcNow).Ticks)) : null;
+
     /// <summary>
     /// Starts the call on a server. <paramref name="onBroken"/> is called when the connection can no longer be used for new calls.
     /// </summary>
@@ -66,11 +68,14 @@ internal sealed class SimulatedCall
         var carriesData = !s_controlMethods.Contains(method);
         var toClient = new SimulatedStream(_link, server.Node, _process, carriesResponses: true) { CarriesData = carriesData };
         _toServer = new(_link, server.Node, server.Process) { CarriesData = carriesData };
-        _serverCall =
-            new(headers, response => toClient.Send(() => Receive(response)), _reset.Token) { GoAway = () => toClient.Send(onBroken) };
+        _serverCall = new(headers, response => toClient.Send(() => Receive(response)), _reset.Token)
+        {
+            GoAway = () => toClient.Send(onBroken), Timeout = TimeLeft,
+        };
         _toServer.Send(() => server.Serve(method, _serverCall, (status, trailers) => toClient.Send(() => Receive(status, trailers))));
         _pendingSends.ForEach(Send);
         CheckConnection(server, onBroken);
+        server.Process.After(s_checkPeriod, () => ResetIfClientHasExited(server));
     }
 
     /// <summary>
@@ -108,6 +113,17 @@ internal sealed class SimulatedCall
     {
         ResponseReceived?.Invoke(null);
         End(status, trailers);
+    }
+
+    /// <summary>
+    /// Periodically simulates the client's operating system, which closes the connections of a process that has exited, so that the server
+    /// cancels their calls. A request that is still in transit arrives first, and can take effect.
+    /// </summary>
+    private void ResetIfClientHasExited(SimulatedServer server)
+    {
+        if (Responses.HasEnded || _serverCall!.HasEnded) return;
+        if (_process.IsStopped && !_toServer!.HasUndelivered) _toServer.Send(() => _reset.SignalAsync());
+        else server.Process.After(s_checkPeriod, () => ResetIfClientHasExited(server));
     }
 
     /// <summary>

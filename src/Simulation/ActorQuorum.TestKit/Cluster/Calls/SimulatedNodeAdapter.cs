@@ -58,13 +58,14 @@ internal sealed class SimulatedNodeAdapter(SimulatedCluster cluster, SimulatedNo
     /// current revision. That check would fail for a retried write, which receives the response of its first attempt.
     /// </summary>
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        SendAsync(RequestKind.Command, Consistency.Serializable, command, cancellationToken);
+        SendAsync(RequestKind.Command, Consistency.Serializable, command, maxWait: null, cancellationToken);
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-        SendAsync(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, consistency, query, cancellationToken);
+        SendAsync(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, consistency, query, maxWait: null, cancellationToken);
 
-    public ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        new(ProposeAsync(command, cancellationToken));
+    public ValueTask<CommandResult> ProposeInBatchAsync(
+        ReadOnlyMemory<byte> command, TimeSpan? maxWait, CancellationToken cancellationToken) =>
+        new(SendAsync(RequestKind.Command, Consistency.Serializable, command, maxWait, cancellationToken));
 
     public ValueTask<CommandResult> QueryInBatchAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken) =>
@@ -82,15 +83,21 @@ internal sealed class SimulatedNodeAdapter(SimulatedCluster cluster, SimulatedNo
 
     public Task<bool> HandOverAsync(MemberId successor, TimeSpan timeout) => throw new NotSupportedException();
 
+    /// <summary>As on a real node, the request has the configured timeout, and a cancellation removes it if it still waits.</summary>
     private async Task<CommandResult> SendAsync(
-        RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
+        RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, TimeSpan? maxWait, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         if (kind == RequestKind.Lease) cluster.Invariants.Leases.RecordArrival(payload);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var request = cluster.Send(node, kind, consistency, payload);
+        var request = cluster.Send(node, kind, consistency, payload, node.Options.Limits.RequestTimeout.TotalSeconds, maxWait);
         request.Completed = () => ended.TrySetResult();
-        using (cancellationToken.Register(() => ended.TrySetCanceled(cancellationToken))) await ended.Task.AnyContext();
+        using (cancellationToken.Register(Cancel)) await ended.Task.AnyContext();
         return request.Result ?? throw new QuorumException(request.Error!.Value, request.Message!);
+
+        void Cancel()
+        {
+            if (ended.TrySetCanceled(cancellationToken)) request.Cancel();
+        }
     }
 }

@@ -57,7 +57,7 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
 
             // Ends a stream that requires a leader when the node loses its leader.
             await using var supervision = method.Type == MethodType.Unary ? null : _services.Leader.Supervise(call);
-            call.Begin(path, DateTime.MaxValue, call.Aborted);
+            call.Begin(path, _program.Time);
             await handleAsync(call);
 
             // A handler may have left the bulk of a large response to be written directly to the body.
@@ -68,9 +68,9 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
         {
             end(new(error.StatusCode, error.Status.Detail), error.Trailers);
         }
-        catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested)
+        catch (OperationCanceledException) when (call.CancellationToken.IsCancellationRequested)
         {
-            // The client has cancelled the call or disconnected.
+            // The client has cancelled the call or disconnected, or its deadline has passed.
         }
         finally
         {

@@ -7,14 +7,21 @@ using Microsoft.Extensions.Primitives;
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
 /// <summary>
-/// The server side of a simulated gRPC call, which the production services receive in place of Kestrel's HTTP context. It has no deadline
-/// of its own, because the client resets the call when the deadline expires.
+/// The server side of a simulated gRPC call, which the production services receive in place of Kestrel's HTTP context.
 /// </summary>
 internal sealed class SimulatedServerCall(Metadata headers, Action<byte[]> sendResponse, CancellationToken aborted) : ClientCall
 {
     private readonly List<IDisposable> _resources = [];
 
     public CallInbox Requests { get; } = new();
+
+    /// <summary>
+    /// The <c>grpc-timeout</c> header, or null. The server counts it from the call's arrival, and so ends the call even if the client's
+    /// cancellation is lost in a partition.
+    /// </summary>
+    public TimeSpan? Timeout { get; init; }
+
+    public bool HasEnded { get; private set; }
 
     public override CancellationToken Aborted { get; set; } = aborted;
 
@@ -46,5 +53,23 @@ internal sealed class SimulatedServerCall(Metadata headers, Action<byte[]> sendR
 
     public override void Abort() => throw new InvalidOperationException("a simulated client reads everything, so it cannot stall");
 
-    public void End() => _resources.ForEach(resource => resource.Dispose());
+    /// <summary>Prepares the call for its handler, and starts the timer of its deadline.</summary>
+    public void Begin(string method, TimeProvider time)
+    {
+        if (Timeout is not { } timeout)
+        {
+            Begin(method, DateTime.MaxValue, Aborted);
+            return;
+        }
+
+        var expired = new CancellationTokenSource(timeout, time);
+        _resources.AddRange(Aborted.Register(expired.Cancel), expired);
+        Begin(method, time.GetUtcNow().UtcDateTime + timeout, expired.Token);
+    }
+
+    public void End()
+    {
+        HasEnded = true;
+        _resources.ForEach(resource => resource.Dispose());
+    }
 }

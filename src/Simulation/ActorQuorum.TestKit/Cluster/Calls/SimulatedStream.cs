@@ -19,6 +19,8 @@ internal sealed class SimulatedStream(ClientLink link, SimulatedNode node, Simul
         !link.Reaches(node) || (carriesResponses && link.IsInboundCut)
         || (CarriesData && (carriesResponses ? link.DropsResponses : link.DropsRequests));
 
+    public bool HasUndelivered => _inFlight.Count > 0;
+
     public void DropUndelivered() => _inFlight.Clear();
 
     public void Send(Action arrive)

@@ -11,8 +11,8 @@ internal class Call : IReplyTo
 
     private string _message = "";
 
-    public Call(RequestKind kind, ReadOnlyMemory<byte> payload, int timeoutSeconds = 600) =>
-        Request = new(kind, Consistency.Linearizable, payload, TimeSpan.FromSeconds(timeoutSeconds), this);
+    public Call(RequestKind kind, ReadOnlyMemory<byte> payload, int timeoutSeconds = 600, TimeSpan? maxWait = null) =>
+        Request = new(kind, Consistency.Linearizable, payload, TimeSpan.FromSeconds(timeoutSeconds), this) { MaxWait = maxWait };
 
     public Request Request { get; }
 

@@ -47,6 +47,31 @@ public sealed class RequestRouterTests
     }
 
     [Theory, AllCombinations]
+    public void A_put_fails_after_its_own_maximum_wait_unless_it_may_have_reached_a_leader(bool wasSent, bool isLeaderLost)
+    {
+        if (wasSent) _node.Elect(s_peer);
+        var patient = new Call(RequestKind.Command, StringCommands.Put("a", ""));
+        var impatient = new Call(RequestKind.Command, StringCommands.Put("b", ""), maxWait: TimeSpan.FromSeconds(2));
+        _node.Router.Accept(patient.Request);
+        _node.Router.Accept(impatient.Request);
+        _node.Flush();
+        impatient.Request.Batch.ShouldNotBeNull();
+        if (isLeaderLost)
+        {
+            _node.Elect(MemberId.None);
+            _node.Router.OnPeerLost(s_peer);
+        }
+
+        _node.Tick(TimeSpan.FromSeconds(1.9));
+        _node.Tick();
+        impatient.Outcome.ShouldBeNull();
+        _node.Tick(TimeSpan.FromSeconds(0.1));
+        _node.Tick();
+
+        (patient.Outcome, impatient.Outcome).ShouldBe((null, wasSent ? null : (object)QuorumError.NoLeader));
+    }
+
+    [Theory, AllCombinations]
     public void A_removed_node_fails_its_waiting_requests_and_still_serves_serializable_reads(bool isRemoved, bool isRead)
     {
         _node.Elect(s_peer);
