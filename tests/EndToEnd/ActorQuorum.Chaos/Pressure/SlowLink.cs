@@ -5,6 +5,7 @@ using System.Net.Sockets;
 namespace ActorQuorum.Chaos.Pressure;
 
 /// <summary>A proxy on the loopback interface that can limit the rate of each connection, in each direction.</summary>
+/// <remarks>It can also stall a direction, like a partition that drops packets: the bytes arrive when the partition ends.</remarks>
 internal sealed class SlowLink : IDisposable
 {
     private const int SlowReadBytes = 4 << 10;
@@ -12,6 +13,8 @@ internal sealed class SlowLink : IDisposable
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly TaskCompletionSource _disposed = new();
     private volatile int _bytesPerSecond;
+    private volatile TaskCompletionSource? _requestStall;
+    private volatile TaskCompletionSource? _responseStall;
 
     public SlowLink(int targetPort)
     {
@@ -28,6 +31,19 @@ internal sealed class SlowLink : IDisposable
     {
         get => _bytesPerSecond;
         set => _bytesPerSecond = value;
+    }
+
+    /// <summary>Called with the bytes that are about to be passed to the target.</summary>
+    public Action<ReadOnlySpan<byte>>? Forwarding { get; set; }
+
+    public void StallRequests() => _requestStall ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public void StallResponses() => _responseStall ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public void Resume()
+    {
+        Interlocked.Exchange(ref _requestStall, null)?.SetResult();
+        Interlocked.Exchange(ref _responseStall, null)?.SetResult();
     }
 
     /// <summary>Also closes the open connections.</summary>
@@ -57,7 +73,7 @@ internal sealed class SlowLink : IDisposable
         {
             near.NoDelay = true;
             await far.ConnectAsync(IPAddress.Loopback, targetPort);
-            await Task.WhenAny(CarryAsync(near, far), CarryAsync(far, near), _disposed.Task);
+            await Task.WhenAny(CarryAsync(near, far, isToTarget: true), CarryAsync(far, near, isToTarget: false), _disposed.Task);
         }
         catch (SocketException)
         {
@@ -65,7 +81,7 @@ internal sealed class SlowLink : IDisposable
         }
     }
 
-    private async Task CarryAsync(Socket from, Socket to)
+    private async Task CarryAsync(Socket from, Socket to, bool isToTarget)
     {
         var buffer = new byte[64 << 10];
         var clock = Stopwatch.StartNew();
@@ -73,7 +89,9 @@ internal sealed class SlowLink : IDisposable
         while (true)
         {
             var count = await from.ReceiveAsync(buffer.AsMemory(0, BytesPerSecond == 0 ? buffer.Length : SlowReadBytes));
+            if ((isToTarget ? _requestStall : _responseStall) is { } stall) await stall.Task;
             if (count == 0) return;
+            if (isToTarget) Forwarding?.Invoke(buffer.AsSpan(0, count));
             await to.SendAsync(buffer.AsMemory(0, count));
             var rate = BytesPerSecond;
             if (rate == 0) continue;
