@@ -87,4 +87,30 @@ internal static class Check
         System.Collections.IEnumerable items => $"[{string.Join(", ", items.Cast<object?>().Select(Format))}]",
         _ => $"{value}",
     };
+
+    /// <summary>Assertions for a comparison with a model. A failure names the violated invariant, and shows the model's state.</summary>
+    /// <param name="describeState">Called only for a failure.</param>
+    internal sealed class Invariants(Func<object> describeState)
+    {
+        /// <summary><paramref name="subject"/> is the part of the model that is compared, such as one of several watches.</summary>
+        public void Require(
+            string invariant, [DoesNotReturnIf(false)] bool condition, object? subject = null,
+            [CallerArgumentExpression(nameof(condition))] string conditionText = "") =>
+            RequireEqual(invariant, true, condition, subject, conditionText);
+
+        public void RequireEqual<T>(
+            string invariant, T expected, T actual, object? subject = null,
+            [CallerArgumentExpression(nameof(actual))] string actualText = "")
+        {
+            if (EqualityComparer<T>.Default.Equals(expected, actual)) return;
+            if (Record.Exception(() => Assert.Equal(expected, actual)) is null) return;
+            throw new XunitException($"""
+                violated invariant: {invariant}
+                checked:  {actualText}{(subject is null ? "" : $"\nsubject:  {Format(subject)}")}
+                expected: {Format(expected)}
+                actual:   {Format(actual)}
+                state:    {describeState()}
+                """);
+        }
+    }
 }

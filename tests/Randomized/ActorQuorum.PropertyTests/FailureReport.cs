@@ -28,7 +28,8 @@ internal static class FailureReport
         {
             var file = frame.GetFileName()?.Replace('\\', '/') ?? "";
             var start = file.LastIndexOf("/tests/", StringComparison.Ordinal);
-            if (start < 0 || frame.GetMethod()?.DeclaringType == typeof(Check)) continue;
+            var type = frame.GetMethod()?.DeclaringType;
+            if (start < 0 || type == typeof(Check) || type == typeof(Check.Invariants)) continue;
             var (path, line) = (file[(start + 1)..], frame.GetFileLineNumber());
 
             // CI builds map the repository's root to "/_/".

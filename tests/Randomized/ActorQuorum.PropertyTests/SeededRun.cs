@@ -72,6 +72,7 @@ internal sealed record SeededRun(string Kind, string Name, string Property, stri
         Create("leaderless-access", 12, () => new OutdatedUsersTests().A_member_without_a_leader_revives_no_access),
         Create("replayed-revocations", 2,
             () => new LoggedRevocationTests().A_replaying_node_allows_only_what_every_later_state_allows),
+        Create("resumed-watches", 4, () => new ResumedWatchTests().A_resumed_watch_neither_skips_nor_repeats_a_change),
         Create("command-model", 16, () => new CommandModelTests().Members_agree_and_each_command_does_what_it_says),
         Create("file-corruption", 4, () => new CorruptionTests().Corruption_is_never_taken_for_data),
         Create("disk-rollbacks", 40, () => new DiskRollbackTests().A_rollback_heals_or_waits_for_an_operator),

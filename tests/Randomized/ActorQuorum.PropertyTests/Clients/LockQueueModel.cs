@@ -20,6 +20,9 @@ internal sealed class LockQueueModel
     private readonly List<Caller> _queue = [];
     private readonly List<Action> _expectations = [];
     private readonly QuorumLocks[] _owners;
+    private readonly Check.Invariants _invariants;
+    private int _step;
+    private string _lastAction = "none";
 
     private LockQueueModel(ProgramContext program, QuorumStore store)
     {
@@ -27,6 +30,7 @@ internal sealed class LockQueueModel
         _store = store;
         _gateway = new(store.Gateway, program.Time);
         _owners = [CreateOwner(), CreateOwner()];
+        _invariants = new(() => $"step {_step}, after: {_lastAction}, the model's queue: [{string.Join("; ", _queue)}]");
     }
 
     private Random Random => _program.Random;
@@ -48,9 +52,9 @@ internal sealed class LockQueueModel
     private async Task RunAsync()
     {
         var hasData = Random.OneIn(2);
-        for (var step = 0; step < 200; step++)
+        for (; _step < 200; _step++)
         {
-            if (hasData && Random.OneIn(4)) await _store.PutAsync($"{Name}/{Random.Pick("data", "1", "b/")}{step}", "");
+            if (hasData && Random.OneIn(4)) await _store.PutAsync($"{Name}/{Random.Pick("data", "1", "b/")}{_step}", "");
             if (Random.OneIn(10)) await _store.Gateway.ProposeAsync(StringCommands.Compact(await _store.PutAsync("other", "")), default);
             var isFaulty = Random.OneIn(7);
             _gateway.Fault = isFaulty ? (RequestFault)Random.Next(4) : null;
@@ -64,6 +68,9 @@ internal sealed class LockQueueModel
             await CompareAsync();
         }
     }
+
+    private void RecordAction(string action, Caller caller) =>
+        _lastAction = $"{action} ({caller}), fault: {_gateway.Fault?.ToString() ?? "none"}";
 
     private bool IsAdmitted(Caller caller)
     {
@@ -80,28 +87,32 @@ internal sealed class LockQueueModel
         _expectations.ForEach(check => check());
         _expectations.Clear();
         var keys = await ListKeysAsync();
-        keys.Count.ShouldBe(_queue.Count);
+        var stored = keys.Select(key => $"{key.Key} created at {key.CreateRevision}");
+        _invariants.RequireEqual("each holder and waiter has exactly one key", _queue.Count, keys.Count, stored);
         foreach (var (caller, key) in _queue.Zip(keys))
         {
-            caller.Request.IsCompleted.ShouldBe(IsAdmitted(caller));
+            _invariants.RequireEqual("callers acquire in FIFO order once a slot is free", IsAdmitted(caller), caller.HasResult, caller);
             caller.Key = key;
             if (!caller.Request.IsCompleted) continue;
             var held = (await caller.Request)!;
-            (held.IsHeld, held.FencingToken).ShouldBe((true, key.CreateRevision));
+            _invariants.Require("a holder keeps its lock while its key exists", held.IsHeld, caller);
+            _invariants.RequireEqual("the fencing token is the key's create revision", key.CreateRevision, held.FencingToken, caller);
         }
 
-        ((await Random.Pick(_owners).FindHolderAsync(Name, default))?.Id).ShouldBe(keys.FirstOrDefault()?.Lease);
+        var holder = await Random.Pick(_owners).FindHolderAsync(Name, default);
+        _invariants.RequireEqual("the reported holder owns the oldest key", keys.FirstOrDefault()?.Lease, holder?.Id, stored);
     }
 
     private async Task JoinAsync()
     {
         var places = Random.Pick(1, 1, 1, 2, 3);
-        var caller = new Caller(Random.Pick(_owners), places, IsReader: places == 1 && Random.OneIn(2), new());
+        var caller = new Caller(_step, Random.Pick(_owners), places, IsReader: places == 1 && Random.OneIn(2), new());
         var isTry = Random.OneIn(3) || _gateway.Fault == RequestFault.Stuck;
         var wait = isTry ? TimeSpan.FromMilliseconds(Random.Pick(0, 50)) : Random.Pick(Timeout.InfiniteTimeSpan, TimeSpan.MaxValue);
         caller.Request = caller.IsReader
             ? caller.Owner.TryAcquireReadAsync(Name, wait, caller.Patience.Token)
             : caller.Owner.TryAcquireSemaphoreAsync(Name, places, wait, caller.Patience.Token);
+        RecordAction($"join with a time limit of {wait}", caller);
 
         // Data that arrives during a try is no rival.
         await WaitAsync(0.001 * Random.Next(2));
@@ -115,27 +126,30 @@ internal sealed class LockQueueModel
         await WaitAsync(_gateway.Fault is null ? 0.2 : FaultyGateway.RequestTime.TotalSeconds + 3);
         await _store.DeleteAsync($"{Name}/passing");
         if (caller.Request.IsCanceled) await WaitAsync(5);
-        if (isTry || caller.Patience.IsCancellationRequested) caller.Request.IsCompleted.ShouldBeTrue();
-        if (caller.Request.IsCanceled) caller.Patience.IsCancellationRequested.ShouldBeTrue();
-        else if (caller.Request.Exception?.InnerException is QuorumException) _gateway.Fault.ShouldNotBeNull();
+        var hasCancelled = caller.Patience.IsCancellationRequested;
+        if (isTry || hasCancelled) _invariants.Require("an attempt ends at its time limit or cancellation", caller.HasResult, caller);
+        if (caller.Request.IsCanceled) _invariants.Require("only its caller cancels an attempt", hasCancelled, caller);
+        else if (caller.Error is QuorumException) _invariants.Require("only a fault fails an attempt", _gateway.Fault is not null, caller);
         else if (!caller.Request.IsCompleted || await caller.Request is not null) _queue.Add(caller);
-        else (isTry && (!IsAdmitted(caller) || _gateway.Fault is not null)).ShouldBeTrue("a free place is refused");
+        else _invariants.Require("a free slot is never refused", isTry && (!IsAdmitted(caller) || _gateway.Fault is not null), caller);
     }
 
     private async Task LeaveAsync(Caller caller)
     {
+        RecordAction("leave", caller);
         _queue.Remove(caller);
         if (!caller.Request.IsCompleted)
         {
             caller.Patience.Cancel();
-            _expectations.Add(() => caller.Request.IsCanceled.ShouldBeTrue());
+            _expectations.Add(() => _invariants.Require("a cancelled waiter stops waiting", caller.Request.IsCanceled, caller));
             return;
         }
 
         var held = (await caller.Request)!;
-        if (_gateway.Fault is null) (await held.ReleaseAsync()).ShouldBeTrue();
+        if (_gateway.Fault is null) _invariants.Require("a held lock can be released", await held.ReleaseAsync(), caller);
         await held.DisposeAsync();
-        _expectations.Add(() => (held.IsHeld, held.Lost.IsCancellationRequested).ShouldBe((false, false)));
+        _expectations.Add(() => _invariants.RequireEqual(
+            "a released lock is neither held nor lost", (false, false), (held.IsHeld, held.Lost.IsCancellationRequested), caller));
     }
 
     /// <summary>A holder learns of it without asking. A waiter queues again.</summary>
@@ -149,11 +163,12 @@ internal sealed class LockQueueModel
         }
 
         var lost = (await caller.Request)!.Lost;
-        _expectations.Add(() => lost.IsCancellationRequested.ShouldBeTrue());
+        _expectations.Add(() => _invariants.Require("a holder learns that its key is gone", lost.IsCancellationRequested, caller));
     }
 
     private async Task RemoveKeyAsync(Caller caller)
     {
+        RecordAction("delete or overwrite the key", caller);
         await ExpectLossAsync(caller);
         if (Random.OneIn(4)) await _store.PutAsync(caller.Key.Key, "");
         else await _store.DeleteAsync(caller.Key.Key);
@@ -161,6 +176,8 @@ internal sealed class LockQueueModel
 
     private async Task RevokeAsync(Caller caller)
     {
+        RecordAction("revoke the lease", caller);
+
         // Several waiters would queue again in any order.
         var own = _queue.FindAll(other => other.Owner == caller.Owner);
         if (own.Count(other => !other.Request.IsCompleted) > 1) return;
@@ -170,10 +187,11 @@ internal sealed class LockQueueModel
 
     private async Task DisposeAsync(Caller caller)
     {
+        RecordAction("dispose the owner", caller);
         foreach (var other in _queue.FindAll(other => other.Owner == caller.Owner))
         {
             if (other.Request.IsCompleted) await ExpectLossAsync(other);
-            else _expectations.Add(() => (other.Request.Exception?.InnerException).ShouldBeOfType<ObjectDisposedException>());
+            else _expectations.Add(() => _invariants.Require("disposal ends waits", other.Error is ObjectDisposedException, other));
             _queue.Remove(other);
         }
 
@@ -181,10 +199,18 @@ internal sealed class LockQueueModel
         _owners[Array.IndexOf(_owners, caller.Owner)] = CreateOwner();
     }
 
-    private sealed record Caller(QuorumLocks Owner, int Places, bool IsReader, CancellationTokenSource Patience)
+    private sealed record Caller(int Step, QuorumLocks Owner, int Places, bool IsReader, CancellationTokenSource Patience)
     {
         public Task<QuorumLock?> Request { get; set; } = null!;
 
         public StoreEntry Key { get; set; } = null!;
+
+        public bool HasResult => Request.IsCompleted;
+
+        public Exception? Error => Request.Exception?.InnerException;
+
+        public override string ToString() =>
+            $"caller {Step}, {(IsReader ? "reader" : $"{Places} slots")}, "
+            + $"{(HasResult ? Error?.Message ?? $"{Request.Status}" : "waiting")}";
     }
 }

@@ -29,6 +29,12 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
     private readonly List<Event> _events = [];
     private readonly HashSet<string> _live = [];
     private readonly HashSet<long> _skipped = [];
+    private int _step;
+
+    private Check.Invariants Invariants => field ??= new(() =>
+        $"step {_step}, revision {Store.Revision}, compacted at {Store.Compacted}, {_turns.Count} pending turns, index files: "
+        + $"{hasIndexFiles}, history kept: {keepsHistory}, watches: [{string.Join("; ", _watchers)}], "
+        + $"latest events: [{string.Join("; ", _events.TakeLast(8))}]");
 
     private KeyValueStore Store => _fixture.Store;
 
@@ -44,9 +50,9 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
     {
         Hub.Run = _turns.Enqueue;
         if (!keepsHistory) Hub.RetainedBytes = 0;
-        for (var step = 0; step < 2500; step++)
+        for (; _step < 2500; _step++)
         {
-            if (_watchers.Count <= random.Next(step % 500 < 250 ? 2 : 8)) Open();
+            if (_watchers.Count <= random.Next(_step % 500 < 250 ? 2 : 8)) Open();
             var watcher = random.Pick(_watchers);
             if (random.OneIn(15)) Close(watcher);
             else if (random.OneIn(6)) CheckProgress(watcher);
@@ -54,14 +60,16 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
             if (random.OneIn(4)) Write();
             if (random.OneIn(6)) RunTurns();
             if (random.OneIn(15)) DoUpkeep();
-            Hub.Count.ShouldBe(_watchers.Count);
-            Hub.Holds.Oldest.ShouldBe(_watchers.Select(next => next.Held).Append(long.MaxValue).Min());
+            Invariants.RequireEqual("the hub has exactly the open watches", _watchers.Count, Hub.Count);
+            var oldestHeld = _watchers.Select(next => next.Held).Append(long.MaxValue).Min();
+            Invariants.RequireEqual("history is held from the oldest unexpired hold", oldestHeld, Hub.Holds.Oldest);
         }
 
         Hub.Stop();
         CheckAllEnd();
         for (var i = 0; i < 20; i++) Store.Compactions.FreeBatch();
-        Store.Index.History.Oldest.ShouldBeGreaterThanOrEqualTo(Store.Compacted);
+        var oldest = Store.Index.History.Oldest;
+        Invariants.Require("compacted history is freed once no watch is left", oldest >= Store.Compacted, oldest);
     }
 
     private void Open()
@@ -73,7 +81,7 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
         var watcher = new Watcher(from, $"{key} {new Bytes(range.Interval.RangeEnd)} {options.SkipsPuts} {options.SkipsDeletes}");
         watcher.Next = from > 0 ? from : Store.Revision + 1;
         watcher.IsLate = watcher.Next < Store.Compacted;
-        watcher.Watch = Hub.Open(options, from, watcher.Wake);
+        watcher.Watch = Hub.Open(options, from, () => Wake(watcher));
         if (random.OneIn(5))
         {
             watcher.Held = watcher.Next - 1;
@@ -81,8 +89,19 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
         }
 
         // Watches with equal options share their answers.
-        foreach (var other in _watchers) options.Equals(other.Watch.Options).ShouldBe(watcher.Name == other.Name);
+        foreach (var other in _watchers)
+        {
+            var areEqual = options.Equals(other.Watch.Options);
+            Invariants.RequireEqual("equal keys and filters give equal options", watcher.Name == other.Name, areEqual, (watcher, other));
+        }
+
         _watchers.Add(watcher);
+    }
+
+    private void Wake(Watcher watcher)
+    {
+        Invariants.Require("only a waiting watch is woken", watcher.IsAsleep, watcher);
+        watcher.IsAsleep = false;
     }
 
     private void Close(Watcher watcher)
@@ -90,9 +109,13 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
         watcher.Hold?.Dispose();
         watcher.IsAsleep = false;
         for (var times = random.Next(1, 3); times > 0; times--) watcher.Watch.Dispose();
-        (watcher.Watch.Read([], 1, 1), watcher.Watch.TryWait()).ShouldBe((WatchState.Closed, false));
+        RequireClosed(watcher);
         _watchers.Remove(watcher);
     }
+
+    private void RequireClosed(Watcher watcher) => Invariants.RequireEqual(
+        "a closed watch neither sleeps, reads nor waits", (false, WatchState.Closed, false),
+        (watcher.IsAsleep, watcher.Watch.Read([], 1, 1), watcher.Watch.TryWait()), watcher);
 
     private void Write()
     {
@@ -106,7 +129,7 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
             _events.Add(new(Store.Revision + 1, key, isPut));
         }
 
-        _fixture.Apply(Drive.Encode(Txns.Nested([.. operations])))!.Error.ShouldBeNull();
+        Invariants.RequireEqual("a valid write succeeds", null, _fixture.Apply(Drive.Encode(Txns.Nested([.. operations])))!.Error);
     }
 
     private List<Event> FindUnread(Watcher watcher)
@@ -126,42 +149,62 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
         var mayEnd = !keepsHistory && watcher.Held == long.MaxValue && watcher.Next < Store.Compacted;
         if (mustEnd || (mayEnd && state == WatchState.Compacted))
         {
-            (state, changes.Count, _skipped.Contains(watch.CompactedRevision)).ShouldBe((WatchState.Compacted, 0, false));
-            watch.CompactedRevision.ShouldBeInRange(Math.Max(Store.Compacted, watcher.From + 1), Store.Revision);
-            if (mustEnd) watch.GetTerminalState().ShouldBe(state);
-            else Should.Throw<ValueUnavailableException>(() => watch.ReadRevision(watch.NextRevision).ToList());
+            Invariants.RequireEqual("a watch of lost history ends at once", (WatchState.Compacted, 0), (state, changes.Count), watcher);
+            CheckCompacted(watcher, mustEnd);
             Close(watcher);
             return;
         }
 
-        state.ShouldBeOneOf(WatchState.UpToDate, WatchState.Behind);
-        changes.Count.ShouldBeLessThanOrEqualTo(limits.MaxListed);
+        Invariants.Require("a watch ends only for a reason", state is WatchState.UpToDate or WatchState.Behind, (state, watcher));
+        Invariants.Require("a read lists no more than its limit", changes.Count <= limits.MaxListed, (changes.Count, limits, watcher));
         if (changes.Count == limits.MaxListed) changes = [.. watch.Copy().ReadRevision(changes[0].ModRevision)];
-        if (limits.MaxChanges == 1 || limits.MaxBytes == 1) changes.DistinctBy(change => change.ModRevision).Count().ShouldBeLessThan(2);
-        changes.ConvertAll(ToEvent).ShouldBe(FindUnread(watcher).FindAll(next => next.Revision < watch.NextRevision));
-        watch.NextRevision.ShouldBeGreaterThan(state == WatchState.UpToDate ? Store.Revision : watcher.Next);
+        var events = changes.ConvertAll(ToEvent);
+        if (limits.MaxChanges == 1 || limits.MaxBytes == 1)
+            Invariants.Require("a full read has one revision", events.DistinctBy(next => next.Revision).Count() < 2, (events, watcher));
+        var expected = FindUnread(watcher).FindAll(next => next.Revision < watch.NextRevision);
+        Invariants.RequireEqual("a watch gets exactly its changes, in order", expected, events, watcher);
+        var passed = state == WatchState.UpToDate ? Store.Revision : watcher.Next;
+        Invariants.Require("a read advances, and is up to date only at the end", watch.NextRevision > passed, (state, watcher));
         watcher.Next = watch.NextRevision;
         if (state != WatchState.UpToDate) return;
 
         if (random.OneIn(5)) Write();
         if (random.OneIn(3)) RunTurns();
         watcher.IsAsleep = watch.TryWait();
-        (watcher.IsAsleep || watcher.Next <= Store.Revision).ShouldBeTrue("a watch with nothing to read may not wait");
+        Invariants.Require("a watch with nothing to read can wait", watcher.IsAsleep || watcher.Next <= Store.Revision, watcher);
+    }
+
+    private void CheckCompacted(Watcher watcher, bool mustEnd)
+    {
+        var watch = watcher.Watch;
+        var resumeAt = watch.CompactedRevision;
+        var exists = resumeAt >= Store.Compacted && resumeAt <= Store.Revision && !_skipped.Contains(resumeAt);
+        Invariants.Require("a compacted watch names a later revision that exists", exists && resumeAt > watcher.From, (resumeAt, watcher));
+        if (mustEnd)
+        {
+            Invariants.RequireEqual("a compacted watch stays compacted", WatchState.Compacted, watch.GetTerminalState(), watcher);
+            return;
+        }
+
+        var error = Record.Exception(() => watch.ReadRevision(watch.NextRevision).ToList());
+        Invariants.Require("a running watch ends only if its history is freed", error is ValueUnavailableException, (error, watcher));
     }
 
     private void CheckProgress(Watcher watcher)
     {
-        Hub.GetProgress(watcher.Watch).ShouldBe(watcher.IsAsleep ? Store.Revision : null);
-        if (watcher.IsAsleep) FindUnread(watcher).ShouldBeEmpty();
+        var progress = Hub.GetProgress(watcher.Watch);
+        Invariants.RequireEqual("only a waiting watch reports progress", watcher.IsAsleep ? Store.Revision : null, progress, watcher);
+        if (watcher.IsAsleep) Invariants.RequireEqual("progress never overtakes a change", [], FindUnread(watcher), watcher);
     }
 
     private void RunTurns()
     {
-        _turns.Count.ShouldBeLessThan(2);
+        Invariants.Require("at most one turn of the dispatcher is pending", _turns.Count < 2);
         while (_turns.TryDequeue(out var turn)) turn();
         foreach (var watcher in _watchers.Where(watcher => watcher.IsAsleep))
         {
-            (FindUnread(watcher).Count, _skipped.Contains(watcher.From)).ShouldBe((0, false));
+            Invariants.RequireEqual("a watch never sleeps through a change", [], FindUnread(watcher), watcher);
+            Invariants.Require("a watch from a skipped revision is woken", !_skipped.Contains(watcher.From), watcher);
             watcher.Next = Math.Max(watcher.Next, Store.Revision + 1);
         }
     }
@@ -199,7 +242,7 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
     {
         foreach (var watcher in _watchers.ToList())
         {
-            (watcher.IsAsleep, watcher.Watch.Read([], 1, 1), watcher.Watch.TryWait()).ShouldBe((false, WatchState.Closed, false));
+            RequireClosed(watcher);
             Close(watcher);
         }
     }
@@ -215,10 +258,7 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
         public bool IsLate { get; set; }
         public bool IsAsleep { get; set; }
 
-        public void Wake()
-        {
-            IsAsleep.ShouldBeTrue("only a waiting watch may be woken");
-            IsAsleep = false;
-        }
+        public override string ToString() =>
+            $"watch '{Name}' from {From}, next {Next} (the model) and {Watch.NextRevision} (the hub), {(IsAsleep ? "waiting" : "awake")}";
     }
 }

@@ -20,8 +20,13 @@ internal sealed class ProjectionSlotProperties(Random random)
     private readonly Projection[] _projections = [new("p"), new("q"), new("r")];
     private readonly Dictionary<string, long> _heads = new() { ["a"] = 0, ["b"] = 0 };
     private readonly HashSet<string> _erased = [];
+    private string _lastStep = "none";
 
     private static PersistenceKeys Keys => BareJournal.Keys;
+
+    private Check.Invariants Invariants => field ??= new(() =>
+        $"revision {_journal.Store.Revision}, level {_journal.Store.Level}, last step: {_lastStep}, "
+        + $"erased IDs: [{string.Join(", ", _erased)}], projections: [{string.Join("; ", _projections.AsEnumerable())}]");
 
     private bool HasProjections => _journal.Store.Level >= FeatureLevel.Projections;
 
@@ -46,7 +51,7 @@ internal sealed class ProjectionSlotProperties(Random random)
             if (random.OneIn(30)) _journal.Store.RaiseLevel(1, FeatureLevel.Projections);
             if (random.OneIn(40)) Erase(random.Pick("a", "unknown"));
             random.Pick<Action>(Append, ChangeSlot, Delete, Delete, Release)();
-            foreach (var projection in _projections) Check(projection);
+            foreach (var projection in _projections) Compare(projection);
         }
     }
 
@@ -59,17 +64,20 @@ internal sealed class ProjectionSlotProperties(Random random)
         Expect(new UpdateSlotStep(KeyName.Of("1024"), _journal.Store.Revision, value), "Done");
         Append();
         Erase(_records[0].Id);
-        Check(new("1024") { Erasures = 1 });
+        Compare(new("1024") { Erasures = 1 });
     }
 
-    private void Check(Projection projection)
+    private void Compare(Projection projection)
     {
         var kept = _journal.List(projection.Keys.RetainedPrefix)
             .Select(copy => (projection.Keys.ParseRetainedKey(copy.Key).LastOffset, copy.Value));
-        kept.Select(copy => (copy.LastOffset, copy.Value.ToBase64()))
-            .ShouldBe(projection.Copies.Select(copy => (copy.Key, copy.Value.ToBase64())), "the offsets and values of the copies");
+        Invariants.RequireEqual(
+            "a slot has one copy of each deleted record that it needs and has space for",
+            projection.Copies.Select(copy => (copy.Key, copy.Value.ToBase64())).ToList(),
+            kept.Select(copy => (copy.LastOffset, copy.Value.ToBase64())).ToList(), projection);
         var account = SlotCounters.Decode(default, (_journal.Find(projection.Keys.Counters)?.Value ?? ByteString.Empty).Span);
-        account.ShouldBe(new(projection.KeptBytes, projection.Losses, projection.Erasures));
+        var expected = new SlotCounters(projection.KeptBytes, projection.Losses, projection.Erasures);
+        Invariants.RequireEqual("a slot counts its copies' bytes, its losses and the erasures", expected, account, projection);
     }
 
     /// <summary>Returns whether the step is done. The answer is the name of a result, or a part of an error.</summary>
@@ -78,8 +86,10 @@ internal sealed class ProjectionSlotProperties(Random random)
         var before = _journal.Store.Revision;
         var command = Command.Encode(CommandKind.ChangeJournal, new JournalChange(Keys, 0, step).Encode().Written, default);
         var result = _journal.Store.Apply(1, roomBytes is { } room ? JournalChange.StampAvailableBytes(command, room) : command);
-        (result.Error ?? $"{(ChangeResult)result.Payload.Span[0]}").ShouldContain(answer);
-        if (answer != "Done") _journal.Store.Revision.ShouldBe(before);
+        _lastStep = roomBytes is null ? $"{step}" : $"{step} with {roomBytes} free bytes";
+        var actual = result.Error ?? $"{(ChangeResult)result.Payload.Span[0]}";
+        Invariants.Require("a step has the model's result", actual.Contains(answer, StringComparison.OrdinalIgnoreCase), (answer, actual));
+        if (answer != "Done") Invariants.RequireEqual("a rejected step changes nothing", before, _journal.Store.Revision);
         return answer == "Done";
     }
 
@@ -96,6 +106,7 @@ internal sealed class ProjectionSlotProperties(Random random)
             _heads[id] += 3;
         }
 
+        _lastStep = $"append to {string.Join(", ", ids)}";
         var revision = _journal.Store.Apply(1, Command.Encode(CommandKind.Append, request.Written, default)).Revision;
         var added = _journal.List(Keys.AllIndex).Where(stored => stored.CreateRevision == revision);
         foreach (var entry in added.SelectMany(stored => SharedIndexEntry.Read(Keys.AllIndex, stored)))
@@ -118,7 +129,8 @@ internal sealed class ProjectionSlotProperties(Random random)
         // A tool that copies keys can store any slot.
         if (!Expect(new UpdateSlotStep(projection.Keys.Name, seen, value), answer))
             _journal.Store.Apply(1, BareJournal.Put(projection.Keys.Slot, value));
-        _journal.Find(projection.Keys.Slot)!.Value.ToBase64().ShouldBe(Convert.ToBase64String(value));
+        var stored = _journal.Find(projection.Keys.Slot)?.Value.ToBase64();
+        Invariants.RequireEqual("a slot is stored as it was sent", Convert.ToBase64String(value), stored, projection);
         projection.Slot = limit <= 1 << 30 && slot.Positions.Count == 2 && value.Length <= 65_536 ? slot : null;
         projection.ModifiedAt = _journal.Store.Revision;
 
@@ -161,7 +173,8 @@ internal sealed class ProjectionSlotProperties(Random random)
         foreach (var projection in fitting) projection.Copies.Add(offset, value!);
         foreach (var projection in needing.Except(fitting)) projection.Losses++;
         if (!isTrim && !isStaleEntry) record.Indexes.ExceptWith(tags);
-        (_journal.Find(Keys.Record(id, last)) is not null).ShouldBe(record.Indexes.Contains(null));
+        var exists = _journal.Find(Keys.Record(id, last)) is not null;
+        Invariants.RequireEqual("a record exists while the index of all events has it", record.Indexes.Contains(null), exists, record);
     }
 
     private void Release()
@@ -175,7 +188,7 @@ internal sealed class ProjectionSlotProperties(Random random)
         var before = _journal.Store.Revision;
         if (!Expect(new ReleaseRetainedEventsStep(projection.Keys.Name, seen, entries), answer)) return;
         var freed = entries.Count(entry => projection.Copies.Remove(entry.LastOffset));
-        _journal.Store.Revision.ShouldBe(before + Math.Min(freed, 1));
+        Invariants.RequireEqual("a release writes only to free a copy", before + Math.Min(freed, 1), _journal.Store.Revision, projection);
     }
 
     /// <summary>A record, and the tags whose indexes still have it. Null stands for the index of all events.</summary>
@@ -197,6 +210,12 @@ internal sealed class ProjectionSlotProperties(Random random)
         public SortedDictionary<long, ByteString> Copies { get; } = [];
 
         public long KeptBytes => Copies.Values.Sum(copy => 256 + copy.Length);
+
+        public override string ToString()
+        {
+            var slot = Slot is null ? "no slot" : $"tag '{Slot.Tag}', limit {Slot.MaxKeptBytes}, at {string.Join(", ", Slot.Positions)}";
+            return $"{name}: {slot}, copies [{string.Join(", ", Copies.Keys)}], {KeptBytes} bytes, {Losses} losses, {Erasures} erasures";
+        }
 
         public bool Needs(Written record) => record.Indexes.Contains(Slot!.Tag) && !Copies.ContainsKey(record.Entry.LastOffset)
             && record.Entry.LastOffset > Slot.Positions[Slices.Of(record.Entry.Id) > Slot.Positions[0].LastSlice ? 1 : 0].Offset;
