@@ -23,6 +23,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
     private long _index;
     private int _waiting;
     private int _blockedCount;
+    private int _proposals;
 
     /// <summary>The exception for all requests; null if they succeed.</summary>
     public Exception? Failure { get; set; }
@@ -128,8 +129,14 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
         }
     }
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-        AnswerAsync(() => Apply(command), cancellationToken);
+    /// <summary>The commands that have arrived. Unlike <see cref="BlockedCount"/>, it excludes a slow client's health checks.</summary>
+    public int Proposals => Volatile.Read(ref _proposals);
+
+    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
+    {
+        Interlocked.Increment(ref _proposals);
+        return AnswerAsync(() => Apply(command), cancellationToken);
+    }
 
     public Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)

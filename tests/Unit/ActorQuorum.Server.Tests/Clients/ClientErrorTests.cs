@@ -21,7 +21,7 @@ public sealed class ClientErrorTests
         using var client = Connect(proxy.Address);
 
         var put = client.Store.PutAsync("a", "1");
-        await Eventually.ShouldBeAsync(() => fixture.Node.BlockedCount > 0, "the write has arrived");
+        await Eventually.ShouldBeAsync(() => fixture.Node.Proposals > 0, "the write has arrived");
         await proxy.StopAsync();
 
         (await GetErrorAsync(put)).Error.ShouldBe(QuorumError.OutcomeUnknown);
