@@ -14,8 +14,10 @@ namespace ActorQuorum.TestKit.Hosting;
 /// Like <c>WebApplicationFactory</c>, it listens for the diagnostic events that .NET raises while <c>Main</c> builds its host, and adds the
 /// services of a <see cref="SimulatedHost"/> after the application's own.
 /// </remarks>
+#pragma warning disable CA1001 // The application's own container disposes the host.
 internal sealed class SimulatedApplication(ProgramContext program, Action<IServiceCollection>? replaceServices)
     : IObserver<KeyValuePair<string, object?>>
+#pragma warning restore CA1001
 {
     private static readonly AsyncLocal<SimulatedApplication?> s_current = new();
 

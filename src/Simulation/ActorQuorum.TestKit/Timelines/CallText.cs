@@ -21,6 +21,9 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
     /// <summary>The lease to which the request attaches a key, or 0.</summary>
     public long Lease { get; private init; }
 
+    /// <summary>The key of a transaction's first put or delete. It differs from the first key if the write is fenced by a lock.</summary>
+    public ReadOnlyMemory<byte>? WrittenKey { get; private init; }
+
     public static CallText Parse(ReadOnlyMemory<byte> command)
     {
         Command.TryDecode(command, out var kind, out var request);
@@ -36,6 +39,8 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
             ?? operation.RequestTxn?.Compare.FirstOrDefault()?.Key ?? ByteString.Empty;
         return new(kind, key.Memory, Describe(operation) ?? (kind == CommandKind.Process ? $"enqueue {Quote(request)}" : $"{kind}"))
         {
+            WrittenKey = operation.RequestTxn?.Success.Select(next => next.RequestPut?.Key ?? next.RequestDeleteRange?.Key)
+                .FirstOrDefault(written => written is not null)?.Memory,
             Lease = operation.RequestPut?.Lease
                 ?? operation.RequestTxn?.Success.FirstOrDefault(next => next.RequestPut is { Lease: not 0 })?.RequestPut.Lease ?? 0,
         };

@@ -66,6 +66,14 @@ public sealed class SearchTests(ITestOutputHelper output)
     }, Quick).Message.ShouldNotContain("stock/");
 
     [Fact]
+    public void The_report_shows_a_write_that_a_lock_fences() => Fail(Alone(async program =>
+    {
+        await using var held = await program.Locks.AcquireAsync("stock");
+        await program.Store.CommitAsync(new Stores.StoreTransaction().When(held.StillHeld).Put("count", "7"));
+        throw new InvalidOperationException("show the report");
+    })).Message.ShouldContain("app: commit put 'count' = '7' if");
+
+    [Fact]
     public void A_cancellation_names_its_line() => Fail(Alone(async program =>
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1), program.Time);

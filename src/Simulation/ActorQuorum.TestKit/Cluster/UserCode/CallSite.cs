@@ -84,8 +84,9 @@ internal sealed class CallSiteRegistry
         var stack = ListFrames(withLines: false).ToList();
         var frames = stack.Where(IsApplicationFrame).Select(Identify).OfType<Frame>().Take(FramesPerSite).ToList();
 
-        // Locks and journal appends are always made on the application's behalf, even if the stack shows only a library.
-        var isForApplication = frames.Count > 0 || kind is CallKind.Lock or CallKind.Http || operation == nameof(CommandKind.Append);
+        // Locks, journal appends and updates are always made on the application's behalf, even if the stack shows only a library.
+        var isForApplication = frames.Count > 0 || kind is CallKind.Lock or CallKind.Http || operation == nameof(CommandKind.Append)
+            || stack.Exists(frame => frame.GetMethod()!.DeclaringType!.DeclaringType == typeof(KeyUpdate));
         if (kind == CallKind.Wait && !isForApplication) return null;
         var library = frames.Count > 0 ? null : stack.Select(frame => frame.GetMethod()!.DeclaringType!).FirstOrDefault(IsLibraryMethod);
 

@@ -42,13 +42,14 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     {
         WriteEnvelope.Open(command, out var inner);
         var call = CallText.Parse(inner);
-        if (call.Kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys || IsLockKey(call.Key))
+        var key = call.WrittenKey ?? call.Key;
+        if (call.Kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys || IsLockKey(key))
             return send();
 
         var text = kind == CallKind.SerializableRead ? $"{call.Text} (serializable)" : call.Text;
         if (call.Kind is CommandKind.LeaseGrant or CommandKind.LeaseRevoke) kind = CallKind.Lease;
         if (kind == CallKind.Write) NextWrite = command;
-        var site = ReportCall(kind, $"{call.Kind}", Encoding.UTF8.GetString(call.Key.Span), text);
+        var site = ReportCall(kind, $"{call.Kind}", Encoding.UTF8.GetString(key.Span), text);
         NextWrite = null;
         if (site is { IsForApplication: true } && call.Lease != 0) Leases.Add(call.Lease);
         return SendWhenAwake(Send);

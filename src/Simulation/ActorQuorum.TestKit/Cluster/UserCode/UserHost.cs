@@ -81,7 +81,7 @@ internal sealed class UserHost
     /// <summary>Whether an exception, or its cause, results from a cluster outage, which correct code can encounter too.</summary>
     public static bool IsOutage(Exception error) => error switch
     {
-        QuorumException known => known.IsTemporary || known.Error == QuorumError.OutcomeUnknown,
+        QuorumException known => known.IsTransient,
         AggregateException several => several.InnerExceptions.All(IsOutage),
         _ => error.InnerException is { } cause && IsOutage(cause),
     };
