@@ -20,7 +20,7 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Record,
                 "if (Crc32C.Append(crc, body) != BinaryPrimitives.ReadUInt32LittleEndian(rest[4..]))",
                 "if (crc != crc + 0 * body.Length)")),
-        new("torn tail not truncated", new Edit(Recovery, "bytes[..end]);", "bytes);")),
+        new("torn tail not truncated", new Edit(Recovery, "bytes[(int)SyncedBytes..end]);", "bytes[(int)SyncedBytes..]);")),
         new("damage to durable records mistaken for a torn tail",
             new Edit(Recovery, "if (Math.Max(SyncedBytes, mark) > end)", "if (mark < 0)")),
         new("no sync mark after the last batch of an idle log",

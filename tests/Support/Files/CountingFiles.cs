@@ -70,6 +70,8 @@ internal sealed class CountingFiles(IFileSystem inner, string suffix = ".val") :
 
         public void Uncache() => owner.Uncachings++;
 
+        public void RewriteTail(long offset, ReadOnlySpan<byte> bytes) => file.RewriteTail(offset, bytes);
+
         public void Trim() => file.Trim();
 
         public void Flush()

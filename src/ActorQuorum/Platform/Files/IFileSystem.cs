@@ -90,6 +90,12 @@ internal interface IFile : INamedFile, IDisposable
     void Append(ReadOnlySpan<byte> bytes);
 
     /// <summary>
+    /// Writes bytes of the file again in place, which needs no free space, and cuts off everything after them. Both are durable only after
+    /// <see cref="Flush"/>. Only the log's files support this.
+    /// </summary>
+    void RewriteTail(long offset, ReadOnlySpan<byte> bytes) => throw new NotSupportedException();
+
+    /// <summary>
     /// Preallocates space by writing zeros after the content. Later appends overwrite the zeros without changing the file size, so a
     /// flush does not have to write metadata. After a crash, the file may still end with the zeros. Does nothing if the disk is full.
     /// </summary>

@@ -64,6 +64,13 @@ internal sealed class LocalFile : IFile
         Length += bytes.Length;
     }
 
+    public void RewriteTail(long offset, ReadOnlySpan<byte> bytes)
+    {
+        Length = offset;
+        Append(bytes);
+        SetLength();
+    }
+
     public string? FindChange()
     {
         if ((_identity ??= new(_handle, _path)).FindChange(Length) is { } change) return change;
@@ -89,8 +96,7 @@ internal sealed class LocalFile : IFile
 
     public void Trim()
     {
-        if (_isPreallocated)
-            LockedFileRetry.Wait(_path, () => WindowsFiles.TryUse(() => RandomAccess.SetLength(_handle, Length)), Thread.Sleep);
+        if (_isPreallocated) SetLength();
         _isPreallocated = false;
     }
 
@@ -129,6 +135,9 @@ internal sealed class LocalFile : IFile
     }
 
     public void Dispose() => _stream.Dispose();
+
+    private void SetLength() =>
+        LockedFileRetry.Wait(_path, () => WindowsFiles.TryUse(() => RandomAccess.SetLength(_handle, Length)), Thread.Sleep);
 
     private void Write(ReadOnlySpan<byte> bytes, long offset)
     {

@@ -12,7 +12,7 @@ namespace ActorQuorum.Durability.Wal;
 /// <item>It replays their records into a <see cref="GroupReplay"/> for each Raft group.</item>
 /// <item>An invalid record in the last segment is a torn write, and is cut off with everything after it, unless a <see cref="SyncMark"/>
 /// proves that it had been flushed. Any other invalid record is corruption, and fails the start.</item>
-/// <item>If the last segment may contain unflushed data, it is rewritten durably before use (docs/internals/storage.md, "Recovery").</item>
+/// <item>Data of the last segment that may be unflushed is rewritten durably before use (docs/internals/storage.md, "Recovery").</item>
 /// </list>
 /// </remarks>
 internal sealed class LogRecovery(IFileSystem files, string directory, WriteAheadLogOptions options)
@@ -240,7 +240,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
     private IFile RecoverLast(SegmentWindow segment, string path)
     {
-        // The whole segment is already in memory. Close its file, because the copy below replaces it.
+        // The whole segment is already in memory. Close its file, because it is opened for writing below.
         ReadOnlySpan<byte> bytes = segment.Read(0, segment.Length);
         segment.Dispose();
         (int end, string? corruption) = Replay(segment, path);
@@ -257,13 +257,23 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
         CheckStartPosition(path, Segment);
 
-        // Reuse the file only if sync marks prove that all of it is durable. Other data may exist only in the page cache, and if an earlier
-        // flush failed, flushing again would not write it. Copy the segment to a new file instead. This is needed even after a clean stop,
-        // because the final flush may have failed.
-        if (corruption is null && end == SyncedBytes)
-            return files.Open(path, create: false);
-        IFile copy = SegmentFile.WriteAtomically(files, directory, Path.GetFileName(path), bytes[..end]);
+        IFile file = files.Open(path, create: false);
+        if (corruption is null && end == SyncedBytes) return file;
+
+        // What no sync mark proves durable may exist only in the page cache, and if an earlier flush failed, flushing again would not write
+        // it. So write it again, even after a clean stop. A crash meanwhile is harmless, because the bytes are the same.
+        try
+        {
+            file.RewriteTail(SyncedBytes, bytes[(int)SyncedBytes..end]);
+            file.Flush();
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
+
         SyncedBytes = end;
-        return copy;
+        return file;
     }
 }

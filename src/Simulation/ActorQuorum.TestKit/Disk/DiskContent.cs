@@ -35,6 +35,14 @@ internal sealed class DiskContent
         Length += bytes.Length;
     }
 
+    /// <summary>Removes the end of the page cache's version. The durable version keeps it until the next flush.</summary>
+    public void Rewind(int length)
+    {
+        _live.AsSpan(length).Clear();
+        Length = length;
+        _dirtyFrom = Math.Min(_dirtyFrom, length);
+    }
+
     /// <summary>Preallocates zeros after the end of the file. They become visible only after a crash.</summary>
     public void Preallocate(int bytes) => _preallocatedEnd = Length + bytes;
 
@@ -52,6 +60,7 @@ internal sealed class DiskContent
     {
         Grow(ref _durable, Length);
         _live.AsSpan(_dirtyFrom, Length - _dirtyFrom).CopyTo(_durable.AsSpan(_dirtyFrom));
+        if (_durableLength > Length) _durable.AsSpan(Length).Clear();
         _durableLength = _dirtyFrom = Length;
         _durablePreallocatedEnd = _preallocatedEnd;
     }

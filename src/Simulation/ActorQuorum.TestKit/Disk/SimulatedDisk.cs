@@ -342,6 +342,15 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             throw new DiskFullException(path);
         }
 
+        public void RewriteTail(long offset, ReadOnlySpan<byte> bytes)
+        {
+            ThrowIfNotWritable();
+            disk.BeginOperation("rewrite " + path);
+            content.Rewind((int)offset);
+            content.Append(bytes);
+            disk.WrittenBytes += bytes.Length;
+        }
+
         public void Preallocate(int bytes)
         {
             ThrowIfNotWritable();

@@ -38,6 +38,8 @@ internal sealed class WatchedFile(IFile inner, long extraBytes) : IFile
         _allocatedEnd = 0;
     }
 
+    public void RewriteTail(long offset, ReadOnlySpan<byte> bytes) => inner.RewriteTail(offset, bytes);
+
     public void Uncache() => CachedBytes = 0;
 
     public string? FindChange() => inner.FindChange();

@@ -36,6 +36,20 @@ public sealed class WriteAheadLogTests
         recovered.Groups[1].Entries.Select(entry => entry.Index).ShouldBe([1, 2, 3, 4, 5, 6]);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Recovery_needs_no_free_space(bool cleanStop)
+    {
+        LogFixture fixture = LogFixture.FourBatches(cleanStop);
+        fixture.Disk.Crash(CrashMode.Tear);
+        fixture.Disk.Fill(freeBytes: 0);
+
+        using WriteAheadLog log = LogFixture.Open(fixture.Disk, out RecoveredLog recovered);
+
+        LogModel.Text(recovered).ShouldBe(fixture.Model.After(fixture.Model.Count));
+    }
+
     [Fact]
     public void Unflushed_records_can_be_lost()
     {

@@ -75,6 +75,8 @@ internal sealed class FaultyDisk(string root) : IFileSystem
         {
         }
 
+        public void RewriteTail(long offset, ReadOnlySpan<byte> bytes) => file.RewriteTail(offset, bytes);
+
         public void Trim() => file.Trim();
 
         public int Read(long offset, Span<byte> into) => file.Read(offset, into);
