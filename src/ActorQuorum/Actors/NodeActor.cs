@@ -60,6 +60,7 @@ internal sealed class NodeActor : TurnActor
             new AutoCompaction(taskContext),
             new CorruptionChecker(taskContext, repair),
             new ReplacementMonitor(taskContext),
+            new ReplayingLeaderTransfer(taskContext),
             new AvailabilityMonitor(taskContext),
             new ClockAndVersionMonitor(taskContext),
             new MachineProblems(taskContext),
