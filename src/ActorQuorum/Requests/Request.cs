@@ -44,6 +44,9 @@ internal sealed record Hold(QuorumError Error, string? Reason, bool CanWait);
 /// </summary>
 internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, TimeSpan timeout, IReplyTo replyTo)
 {
+    /// <summary>Takes a quarter of the space of a nullable <see cref="TimeSpan"/>, which every read would pay for.</summary>
+    private readonly int _maxWaitMs = int.MaxValue;
+
     public long Id { get; set; }
 
     public RequestKind Kind { get; } = kind;
@@ -92,7 +95,11 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// How long the request may wait for a leader or for admission, if its caller gives up before <see cref="Timeout"/>. Failing it by then
     /// tells the caller that it had no effect, which the caller's own timeout would not.
     /// </summary>
-    public TimeSpan? MaxWait { get; init; }
+    public TimeSpan? MaxWait
+    {
+        get => _maxWaitMs == int.MaxValue ? null : TimeSpan.FromMilliseconds(_maxWaitMs);
+        init => _maxWaitMs = (int)Math.Min(value?.TotalMilliseconds ?? int.MaxValue, int.MaxValue);
+    }
 
     public IReplyTo ReplyTo { get; } = replyTo;
 
