@@ -53,6 +53,7 @@ internal sealed record Essay(string Text);
 
 internal sealed record WordCount(int Words);
 
+[JsonSourceGenerationOptions(PropertyNameCaseInsensitive = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(Essay))]
 [JsonSerializable(typeof(WordCount))]
 internal sealed partial class QueueJson : JsonSerializerContext;

@@ -62,4 +62,8 @@ public sealed record JsonChanges<T>(long Revision, IReadOnlyList<JsonChange<T>> 
 /// <param name="Entry">The key after the change, or null if it was deleted.</param>
 /// <param name="Previous">The key before the change. Null in a snapshot, if it did not exist, or if that version was compacted.</param>
 public sealed record JsonChange<T>(Bytes Key, JsonEntry<T>? Entry, JsonEntry<T>? Previous)
-    where T : notnull;
+    where T : notnull
+{
+    /// <inheritdoc cref="StoreChange.IsDelete"/>
+    public bool IsDelete => Entry is null;
+}

@@ -71,12 +71,12 @@ public sealed class JsonStore<T>
     }
 
     /// <summary>
-    /// Updates a key like <see cref="UpdateAsync(Bytes, Func{T, T}, CancellationToken)"/>, unless an update with the same idempotency key
-    /// has been applied. You can therefore call it again after any error, and after your application restarts.
+    /// Updates a key like <see cref="UpdateAsync(Bytes, Func{T, T}, CancellationToken)"/>, unless an update of that key with the same
+    /// idempotency key has been applied. You can therefore call it again after any error, and after a restart.
     /// </summary>
     /// <remarks>
-    /// The cluster remembers the idempotency key for at least an hour. If any other write has used the same idempotency key, the update
-    /// counts as applied. etcd has no idempotency keys, so the call fails there.
+    /// The cluster remembers the idempotency key for at least an hour. It applies to each key separately, so one payment's ID can
+    /// name the updates of several keys. etcd has no idempotency keys, so the call fails there.
     /// </remarks>
     /// <param name="key">The key.</param>
     /// <param name="update">Computes the new value from the current one, which is <c>default</c> if the key does not exist.</param>

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 
@@ -26,7 +28,9 @@ internal sealed class KeyUpdate(QuorumStore store, Bytes key, Func<StoreEntry?, 
 
     public Task ApplyOnceAsync(string idempotencyKey, CancellationToken cancellationToken)
     {
-        var keyedStore = store.WithIdempotencyKey(idempotencyKey);
+        // Any earlier use of the idempotency key counts as this update, so it must differ between keys, as for the two sides of a transfer.
+        // The first call only validates the caller's text.
+        var keyedStore = store.WithIdempotencyKey(idempotencyKey).WithIdempotencyKey(Combine(idempotencyKey, _key));
         return RepeatAsync(TryApplyAsync, cancellationToken);
 
         async Task<bool> TryApplyAsync(StoreEntry? current)
@@ -47,6 +51,9 @@ internal sealed class KeyUpdate(QuorumStore store, Bytes key, Func<StoreEntry?, 
             return await CommitOnceAsync(keyedStore, swap, cancellationToken).AnyContext();
         }
     }
+
+    private static string Combine(string idempotencyKey, Bytes key) =>
+        Convert.ToBase64String(SHA256.HashData([.. Encoding.UTF8.GetBytes($"{idempotencyKey.Length}:{idempotencyKey}"), .. key.Span]));
 
     private StoreTransaction CreateSwap(StoreEntry? current) =>
         StoreTransaction.CompareAndSet(_key, current?.ModRevision ?? 0, update(current));

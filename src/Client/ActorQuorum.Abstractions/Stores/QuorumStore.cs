@@ -21,6 +21,10 @@ public sealed class QuorumStore
 {
     private const string NeedsReflection = "This overload uses reflection. Pass a JsonTypeInfo<T> from a JsonSerializerContext instead.";
 
+    /// <summary>The serializer's own defaults would read camelCase or foreign JSON as zeros, which an update would then store.</summary>
+    private static readonly JsonSerializerOptions s_defaultJson =
+        new() { PropertyNameCaseInsensitive = true, RespectRequiredConstructorParameters = true };
+
     private readonly IStoreGateway _gateway;
     private ImmutableArray<PendingWriteReadDetector> _readObservers = [];
 
@@ -93,14 +97,17 @@ public sealed class QuorumStore
 
     /// <summary>Returns a view of this store whose values are JSON, which it converts by reflection.</summary>
     /// <typeparam name="T">The type of the values.</typeparam>
-    /// <param name="options">The serializer's settings, which become read-only, or null for the serializer's defaults.</param>
+    /// <param name="options">
+    /// The serializer's settings, which become read-only. With null, names match in any case, and a value that lacks a constructor's
+    /// parameter is unreadable.
+    /// </param>
     /// <returns>The typed view.</returns>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     public JsonStore<T> AsJson<T>(JsonSerializerOptions? options = null)
         where T : notnull
     {
-        options ??= JsonSerializerOptions.Default;
+        options ??= s_defaultJson;
         options.MakeReadOnly(populateMissingResolver: true);
         return new(this, options.GetTypeInfo<T>());
     }

@@ -36,6 +36,7 @@ public sealed partial class JsonStoreTests
     [InlineData("{")]
     [InlineData("")]
     [InlineData("null")]
+    [InlineData("""{"Amount":7}""")]
     [InlineData("""{"Count":"many"}""")]
     [InlineData("""{"Count":-1}""")]
     public async Task An_unreadable_value_names_its_key_and_does_not_end_a_watch(string stored)
@@ -57,6 +58,22 @@ public sealed partial class JsonStoreTests
 
         (await Should.ThrowAsync<JsonException>(stocks.UpdateAsync("stock/bad", _ => new(1)).InTime())).Message.ShouldContain("stock/bad");
         $"{(await served.Store.GetAsync("stock/bad").InTime())!.Value}".ShouldBe(stored);
+    }
+
+    [Fact]
+    public async Task One_idempotency_key_updates_each_key_once_whatever_the_case_of_its_names()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var stocks = served.Connect().Store.AsJson<Stock>();
+        await served.Store.PutAsync("from", """{"count":100}""").InTime();
+
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            await stocks.UpdateAsync("from", stock => new(stock!.Count - 30), "transfer").InTime();
+            await stocks.UpdateAsync("to", stock => new((stock?.Count ?? 0) + 30), "transfer").InTime();
+        }
+
+        (await stocks.RangeAsync(StoreRange.All).InTime()).Select(entry => entry.Value.Count).ShouldBe([70, 30]);
     }
 
     [Fact]
