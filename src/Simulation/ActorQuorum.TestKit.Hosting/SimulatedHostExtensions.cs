@@ -64,7 +64,8 @@ public static class SimulatedHostExtensions
     /// </remarks>
     /// <param name="program">The program that sends the requests.</param>
     /// <param name="replicas">
-    /// The names of the applications for relative URLs. As with a load balancer, each request goes to a random one that is running.
+    /// The names of the applications for relative URLs. As with a load balancer, each request goes to a random one that is running and
+    /// not paused.
     /// </param>
     /// <returns>The client. Only this program's code may use it.</returns>
     public static HttpClient CreateHttpClient(this ProgramContext program, params string[] replicas)

@@ -66,7 +66,8 @@ internal sealed class SimulatedWebServer : IServer
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
-            using var invoker = new HttpMessageInvoker(_server.CreateHandler());
+            using var invoker =
+                new HttpMessageInvoker(_server.CreateHandler(context => context.Connection.RemoteIpAddress = IPAddress.Loopback));
             var response = await invoker.SendAsync(exchange.Request, exchange.Aborted).ConfigureAwait(false);
             await response.Content.LoadIntoBufferAsync(MaxResponseBytes, exchange.Aborted).ConfigureAwait(false);
             exchange.Respond(response);

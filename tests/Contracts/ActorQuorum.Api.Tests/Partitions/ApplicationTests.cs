@@ -83,7 +83,9 @@ public sealed class ApplicationTests
     public void A_request_keeps_its_body_and_headers() => Script(cluster =>
     {
         Start(cluster, "web", app => app.MapPost("/orders/{id}", (int id, Order order, HttpRequest request) =>
-            Results.Created($"/orders/{id}", order with { Item = $"{order.Item} for {request.Headers["X-User"]}" })));
+            Results.Created(
+                $"/orders/{id}",
+                new Order($"{order.Item} for {request.Headers["X-User"]} at {request.HttpContext.Connection.RemoteIpAddress}"))));
 
         cluster.Run(async program =>
         {
@@ -92,7 +94,7 @@ public sealed class ApplicationTests
             using var response = await http.PostAsJsonAsync("/orders/7", new Order("tea"));
             response.StatusCode.ShouldBe(HttpStatusCode.Created);
             $"{response.Headers.Location}".ShouldBe("/orders/7");
-            (await response.Content.ReadFromJsonAsync<Order>()).ShouldBe(new("tea for ann"));
+            (await response.Content.ReadFromJsonAsync<Order>()).ShouldBe(new("tea for ann at 127.0.0.1"));
         });
     });
 
@@ -140,6 +142,8 @@ public sealed class ApplicationTests
         cluster.Crash(replicas[0]);
 
         Enumerable.Range(0, 20).Select(_ => Get(cluster, names)).Distinct().ShouldBe(["web2", "web3"], ignoreOrder: true);
+        cluster.Pause(replicas[1], 30 * s_second);
+        Enumerable.Range(0, 10).Select(_ => Get(cluster, names)).Distinct().ShouldBe(["web3"]);
     });
 
     [Fact]

@@ -48,9 +48,11 @@ internal static class EscapeGuard
             + "Instead of EtcdServer.StartAsync, use AddActorQuorumServer.",
         _ when site.GoesThrough("HashedWheelTimerScheduler") || site.GoesThrough("Akka.Event.LoggingBus") =>
             $"starts an actor system with real threads {site}. Use program.CreateActorSystem, or StartHost for Akka.Hosting.",
+        EscapeKind.Timer when site.GoesThrough("System.Threading.RateLimiting.") =>
+            $"uses a rate limiter {site}, which reads the real clock. Switch rate limiting off in the test.",
         EscapeKind.Timer =>
             $"uses {site.Caller} {site}, which reads the real clock. Instead, pass the token of a CancellationTokenSource as the timeout, "
-            + "or use Task.Delay, Source.Tick or an actor's timer.",
+            + "or use Source.Tick or an actor's timer.",
         EscapeKind.NewThread => $"starts another thread {site}, which the seed cannot control. Use Task.Run without LongRunning.",
         EscapeKind.BlockingWait => $"blocks its thread {site}, which stops the whole simulation. Use await.",
         _ => $"opens a socket {site}. Real I/O cannot be replayed: replace it with an in-memory fake.",

@@ -159,7 +159,7 @@ internal sealed class UserProcess
             await application();
             if (Process.IsStopped) return;
             IsCompleted = true;
-            Library.Note("has stopped");
+            Library.Note(IsStartingHost ? "exits without having started a host, perhaps after a caught exception" : "has stopped");
             Exit();
         }
 #pragma warning disable CA1031 // It would end a real process.
