@@ -73,10 +73,19 @@ public sealed class SystemdTests
             actorquorum.cluster.members.n2 { peer = "127.0.0.1:7102", client = "127.0.0.1:2392" }
             """);
         var node = machine.Start();
-        await Poll.UntilAsync("the node notifies systemd", () => systemd.Available > 0 || node.HasExited, node.ToString);
-        node.HasExited.ShouldBeFalse(node.ToString());
         var message = new byte[4096];
-        Encoding.UTF8.GetString(message, 0, await systemd.ReceiveAsync(message)).ShouldContain("READY=1");
+        string notification;
+
+        // A slow start first reports its progress.
+        do
+        {
+            await Poll.UntilAsync("the node notifies systemd", () => systemd.Available > 0 || node.HasExited, node.ToString);
+            node.HasExited.ShouldBeFalse(node.ToString());
+            notification = Encoding.UTF8.GetString(message, 0, await systemd.ReceiveAsync(message));
+        }
+        while (notification.Contains("EXTEND_TIMEOUT_USEC", StringComparison.Ordinal));
+
+        notification.ShouldContain("READY=1");
         s_settings["Type"].ShouldBe("notify");
         await machine.Execute("curl", "--fail", "127.0.0.1:2391/livez").ShouldSucceedAsync();
         await machine.StopAsync();
