@@ -41,35 +41,42 @@ internal sealed partial class AuthState
 
     /// <summary>Returns a copy with the given changes and the next auth revision.</summary>
     private AuthState With(
+        long addedBytes = 0,
         bool? isEnabled = null,
         ImmutableSortedDictionary<string, AuthUser>? users = null,
         ImmutableSortedDictionary<string, AuthRole>? roles = null) =>
-        new(isEnabled ?? IsEnabled, Revision + 1, TokenKey, users ?? Users, roles ?? Roles);
+        new(isEnabled ?? IsEnabled, Revision + 1, TokenKey, users ?? Users, roles ?? Roles, SizeBytes + addedBytes);
+
+    private AuthState WithUser(AuthUser user) =>
+        With(user.SizeBytes - (Users.GetValueOrDefault(user.Name)?.SizeBytes ?? 0), users: Users.SetItem(user.Name, user));
+
+    private AuthState WithRole(AuthRole role) =>
+        With(role.SizeBytes - (Roles.GetValueOrDefault(role.Name)?.SizeBytes ?? 0), roles: Roles.SetItem(role.Name, role));
 
     private (AuthState, Rejection?) Enable(ReadOnlyMemory<byte> tokenKey) =>
         IsEnabled ? (this, null)
         : !Users.TryGetValue(AuthUser.Root, out var root) ? Rejected(AuthRejection.NoRootUser)
         : !root.IsRoot ? Rejected(AuthRejection.NoRootRole)
-        : (new(isEnabled: true, Revision, tokenKey, Users, Roles), null);
+        : (new(isEnabled: true, Revision, tokenKey, Users, Roles, SizeBytes), null);
 
     private (AuthState, Rejection?) AddUser(AuthChange change)
     {
         if (change.User.Length == 0) return Rejected(AuthRejection.NoUser);
         if (Users.ContainsKey(change.User)) return Rejected(AuthRejection.UserExists);
-        var user = new AuthUser(change.User, change.NoPassword ? default : change.Secret.Memory, change.NoPassword, [], Revision + 1);
-        return (With(users: Users.Add(user.Name, user)), null);
+        var hash = change.NoPassword ? default : change.Secret.Memory;
+        return (WithUser(new(change.User, hash, change.NoPassword, AuthUser.NoRoles, Revision + 1)), null);
     }
 
     private (AuthState, Rejection?) DeleteUser(string name) =>
         IsEnabled && name == AuthUser.Root ? Rejected(AuthRejection.BadManagement)
-        : !Users.ContainsKey(name) ? Rejected(AuthRejection.UserNotFound)
-        : (With(users: Users.Remove(name)), null);
+        : !Users.TryGetValue(name, out var user) ? Rejected(AuthRejection.UserNotFound)
+        : (With(-user.SizeBytes, users: Users.Remove(name)), null);
 
     private (AuthState, Rejection?) SetPassword(string name, ReadOnlyMemory<byte> hash)
     {
         if (!Users.TryGetValue(name, out var user)) return Rejected(AuthRejection.UserNotFound);
         var updated = user with { PasswordHash = user.HasNoPassword ? default : hash, CredentialRevision = Revision + 1 };
-        return (With(users: Users.SetItem(name, updated)), null);
+        return (WithUser(updated), null);
     }
 
     private (AuthState, Rejection?) GrantRole(string name, string role)
@@ -77,7 +84,7 @@ internal sealed partial class AuthState
         if (!Users.TryGetValue(name, out var user)) return Rejected(AuthRejection.UserNotFound);
         if (role != AuthRole.Root && !Roles.ContainsKey(role)) return Rejected(AuthRejection.RoleNotFound);
         if (user.Roles.Contains(role)) return (this, null);
-        return (With(users: Users.SetItem(name, user with { Roles = user.Roles.Add(role).Sort(StringComparer.Ordinal) })), null);
+        return (WithUser(user with { Roles = user.Roles.Add(role) }), null);
     }
 
     private (AuthState, Rejection?) RevokeRole(string name, string role)
@@ -85,22 +92,24 @@ internal sealed partial class AuthState
         if (IsEnabled && name == AuthUser.Root && role == AuthRole.Root) return Rejected(AuthRejection.BadManagement);
         if (!Users.TryGetValue(name, out var user)) return Rejected(AuthRejection.UserNotFound);
         if (!user.Roles.Contains(role)) return Rejected(AuthRejection.RoleNotGranted);
-        return (With(users: Users.SetItem(name, WithoutRole(user, role))), null);
+        return (WithUser(WithoutRole(user, role)), null);
     }
 
     private (AuthState, Rejection?) AddRole(string name) =>
         name.Length == 0 ? Rejected(AuthRejection.NoRole)
         : Roles.ContainsKey(name) ? Rejected(AuthRejection.RoleExists)
-        : (With(roles: Roles.Add(name, new(name, []))), null);
+        : (WithRole(new(name, [])), null);
 
     private (AuthState, Rejection?) DeleteRole(string name)
     {
         if (IsEnabled && name == AuthRole.Root) return Rejected(AuthRejection.BadManagement);
-        if (!Roles.ContainsKey(name)) return Rejected(AuthRejection.RoleNotFound);
+        if (!Roles.TryGetValue(name, out var role)) return Rejected(AuthRejection.RoleNotFound);
         var holders = Users.Values
             .Where(user => user.Roles.Contains(name))
-            .Select(user => KeyValuePair.Create(user.Name, WithoutRole(user, name)));
-        return (With(users: Users.SetItems(holders), roles: Roles.Remove(name)), null);
+            .Select(user => KeyValuePair.Create(user.Name, WithoutRole(user, name)))
+            .ToList();
+        var removedBytes = role.SizeBytes + holders.Sum(holder => Users[holder.Key].SizeBytes - holder.Value.SizeBytes);
+        return (With(-removedBytes, users: Users.SetItems(holders), roles: Roles.Remove(name)), null);
     }
 
     private (AuthState, Rejection?) GrantPermission(string name, StoredPermission? stored)
@@ -111,7 +120,7 @@ internal sealed partial class AuthState
         if (!Roles.TryGetValue(name, out var role)) return Rejected(AuthRejection.RoleNotFound);
         var permissions = role.Permissions.RemoveAll(old => old.HasInterval(permission.Interval)).Add(permission)
             .Sort((left, right) => KeyPermission.CompareIntervals(left.Interval, right.Interval));
-        return (With(roles: Roles.SetItem(name, role with { Permissions = permissions })), null);
+        return (WithRole(role with { Permissions = permissions }), null);
     }
 
     private (AuthState, Rejection?) RevokePermission(string name, StoredPermission? stored)
@@ -121,6 +130,6 @@ internal sealed partial class AuthState
         var permissions = role.Permissions.RemoveAll(old => old.HasInterval(interval));
         return permissions.Length == role.Permissions.Length
             ? Rejected(AuthRejection.PermissionNotGranted)
-            : (With(roles: Roles.SetItem(name, role with { Permissions = permissions })), null);
+            : (WithRole(role with { Permissions = permissions }), null);
     }
 }

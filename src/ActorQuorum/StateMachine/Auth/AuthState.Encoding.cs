@@ -37,13 +37,14 @@ internal sealed partial class AuthState
         }
     }
 
-    public static AuthState From(StoredAuth stored) => new(
-        stored.Enabled,
-        stored.Revision,
-        stored.TokenKey.Memory,
-        Initial.Users.AddRange(stored.Users.Select(user => KeyValuePair.Create(user.Name, Restore(user)))),
-        Initial.Roles.AddRange(stored.Roles.Select(role =>
-            KeyValuePair.Create(role.Name, new AuthRole(role.Name, [.. role.Permissions.Select(ToPermission)])))));
+    public static AuthState From(StoredAuth stored)
+    {
+        var users = Initial.Users.AddRange(stored.Users.Select(user => KeyValuePair.Create(user.Name, Restore(user))));
+        var roles = Initial.Roles.AddRange(stored.Roles.Select(role =>
+            KeyValuePair.Create(role.Name, new AuthRole(role.Name, [.. role.Permissions.Select(ToPermission)]))));
+        var sizeBytes = users.Values.Sum(user => user.SizeBytes) + roles.Values.Sum(role => role.SizeBytes);
+        return new(stored.Enabled, stored.Revision, stored.TokenKey.Memory, users, roles, sizeBytes);
+    }
 
     public static StoredPermission Store(KeyPermission permission) => new()
     {
@@ -60,7 +61,7 @@ internal sealed partial class AuthState
     };
 
     private static AuthUser Restore(StoredUser user) =>
-        new(user.Name, user.PasswordHash.Memory, user.NoPassword, [.. user.Roles], user.CredentialRevision);
+        new(user.Name, user.PasswordHash.Memory, user.NoPassword, AuthUser.NoRoles.Union(user.Roles), user.CredentialRevision);
 
     private static KeyPermission ToPermission(StoredPermission stored) =>
         new((KeyAccess)stored.Access, new(stored.Key.Memory, stored.RangeEnd.Memory));

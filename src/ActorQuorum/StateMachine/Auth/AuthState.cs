@@ -11,27 +11,27 @@ namespace ActorQuorum.StateMachine.Auth;
 internal sealed partial class AuthState
 {
     private readonly ConcurrentDictionary<string, UserRights> _rights = new(StringComparer.Ordinal);
-    private long _sizeBytes = -1;
 
     private AuthState(
         bool isEnabled, long revision, ReadOnlyMemory<byte> tokenKey,
-        ImmutableSortedDictionary<string, AuthUser> users, ImmutableSortedDictionary<string, AuthRole> roles)
+        ImmutableSortedDictionary<string, AuthUser> users, ImmutableSortedDictionary<string, AuthRole> roles, long sizeBytes)
     {
         IsEnabled = isEnabled;
         Revision = revision;
         TokenKey = tokenKey;
         Users = users;
         Roles = roles;
+        SizeBytes = sizeBytes;
     }
 
     /// <summary>No users and no roles. As in etcd, the first revision is 1.</summary>
     public static AuthState Initial { get; } = new(
         isEnabled: false, revision: 1, default,
         ImmutableSortedDictionary.Create<string, AuthUser>(StringComparer.Ordinal),
-        ImmutableSortedDictionary.Create<string, AuthRole>(StringComparer.Ordinal));
+        ImmutableSortedDictionary.Create<string, AuthRole>(StringComparer.Ordinal), sizeBytes: 0);
 
     /// <summary>A state that denies every client: authentication is enabled and there are no users.</summary>
-    public static AuthState Locked { get; } = new(isEnabled: true, revision: 1, default, Initial.Users, Initial.Roles);
+    public static AuthState Locked { get; } = new(isEnabled: true, revision: 1, default, Initial.Users, Initial.Roles, sizeBytes: 0);
 
     public bool IsEnabled { get; }
 
@@ -54,17 +54,10 @@ internal sealed partial class AuthState
     /// <summary>Whether a user still has a password hash from etcd.</summary>
     public bool HasBcryptHashes => Users.Values.Any(user => BcryptHash.ReadCost(user.PasswordHash.Span) is not null);
 
-    /// <summary>The approximate memory usage. Only the thread that applies commands may read this property.</summary>
-    public long SizeBytes
-    {
-        get
-        {
-            if (_sizeBytes < 0) _sizeBytes = Users.Values.Sum(user => user.SizeBytes) + Roles.Values.Sum(role => role.SizeBytes);
-            return _sizeBytes;
-        }
-    }
+    /// <summary>The approximate memory usage: the sum of the sizes of all users and roles, which each change adjusts.</summary>
+    public long SizeBytes { get; }
 
-    public AuthState WithTokenKey(ReadOnlyMemory<byte> key) => new(IsEnabled, Revision, key, Users, Roles);
+    public AuthState WithTokenKey(ReadOnlyMemory<byte> key) => new(IsEnabled, Revision, key, Users, Roles, SizeBytes);
 
     /// <summary>Finds the user that a caller logged in as.</summary>
     /// <returns>Null on success; otherwise, the reason why the credentials are invalid.</returns>

@@ -10,15 +10,17 @@ namespace ActorQuorum.StateMachine.Auth;
 /// <param name="Roles">The names of the roles, in ordinal order.</param>
 /// <param name="CredentialRevision">The auth revision that created the user or changed the password.</param>
 internal sealed record AuthUser(
-    string Name, ReadOnlyMemory<byte> PasswordHash, bool HasNoPassword, ImmutableArray<string> Roles, long CredentialRevision)
+    string Name, ReadOnlyMemory<byte> PasswordHash, bool HasNoPassword, ImmutableSortedSet<string> Roles, long CredentialRevision)
 {
     /// <summary>The name of the user that must exist while authentication is enabled.</summary>
     public const string Root = "root";
 
+    public static ImmutableSortedSet<string> NoRoles { get; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
+
     public bool IsRoot => Roles.Contains(AuthRole.Root);
 
     /// <summary>The approximate memory usage. Role names are shared, so only their references are counted.</summary>
-    public long SizeBytes => 250 + (2 * Name.Length) + PasswordHash.Length + (8 * Roles.Length);
+    public long SizeBytes => 250 + (2 * Name.Length) + PasswordHash.Length + (8 * Roles.Count);
 
     public Caller ToCaller() => new(CallerKind.User, Name, CredentialRevision);
 }

@@ -84,6 +84,46 @@ public sealed class AuthStateTests
     }
 
     [Fact]
+    public void The_size_after_each_change_is_that_of_a_restored_state()
+    {
+        string[] changes =
+        [
+            "user add a", "user add b", "user password a", "role add r", "role add s", "role grant r a c", "role grant r a c 2",
+            "role grant s k", "user grant a r", "user grant a s", "user grant b r", "user revoke a s", "role revoke s k", "role delete r",
+            "user add root", "user grant root root", "enable", "user delete a", "disable",
+        ];
+        foreach (var change in changes)
+        {
+            _fixture.MustApply(change);
+            _fixture.State.SizeBytes.ShouldBe(AuthState.From(StoredAuth.Parser.ParseFrom(_fixture.State.Encode())).SizeBytes, change);
+        }
+    }
+
+    [Fact]
+    public void Adding_and_granting_a_role_allocates_about_the_same_beside_ten_times_as_many()
+    {
+        var state = AuthState.Initial.Apply(AuthFixture.Parse("user add a"), out _);
+        Add(200);
+        var few = Add(20);
+        Add(2000);
+        Add(20).ShouldBeLessThan(few * 3 / 2);
+
+        long Add(int count)
+        {
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            for (var i = 0; i < count; i++)
+            {
+                var name = $"r{state.Revision}";
+                foreach (var line in (string[])[$"user add {name}", $"role add {name}", $"role grant {name} k", $"user grant a {name}"])
+                    state = state.Apply(AuthFixture.Parse(line), out _);
+                state.SizeBytes.ShouldBePositive();
+            }
+
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
+    [Fact]
     public void A_snapshot_restores_users_and_roles()
     {
         var fixture = AuthFixture.Enabled();
