@@ -22,7 +22,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 {
     private const int TokenKeyBytes = 32;
 
-    private readonly VerifiedPasswords _verified = new();
+    private readonly PasswordVerifier _verifier = new(passwords);
 
     public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
     {
@@ -184,7 +184,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         if (!auth.IsEnabled) throw AuthRejection.NotEnabled.ToException();
 
         var user = auth.Users.GetValueOrDefault(request.Name);
-        var isCorrect = await passwords.RunAsync(() => _verified.Matches(user, request.Password), context.CancellationToken);
+        var address = ClientCall.Of(context).Client?.Address;
+        var isCorrect = await _verifier.MatchesAsync(request.Name, user, request.Password, address, context.CancellationToken);
 
         // A drained member may have missed a password change, so let the client retry on another member.
         if (isDrained && !isCorrect) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();

@@ -38,5 +38,21 @@ internal sealed class PasswordQueue
         }
     }
 
+    /// <summary>
+    /// Like <see cref="RunAsync"/>, but <paramref name="work"/> keeps its place when the caller stops waiting. The caller must limit the
+    /// number of such calls.
+    /// </summary>
+    public async Task<T> RunEvenIfAbandonedAsync<T>(Func<T> work, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _hashing.RunAsync(work, Timeout.InfiniteTimeSpan, CancellationToken.None).WaitAsync(s_maxWait, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            throw Overloaded();
+        }
+    }
+
     private static QuorumException Overloaded() => new(QuorumError.Overloaded, "too many passwords are waiting to be hashed");
 }
