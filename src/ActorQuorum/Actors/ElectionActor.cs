@@ -145,6 +145,7 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
             _roleLogger.Write(change, _hasHadLeader ? _pauses.Describe(TickedTime) : null);
             _hasHadLeader |= !change.Leader.IsNone;
             _priorities.OnRoleChange(change);
+            _lag.OnLeaderChanged();
             replica.Metrics.RecordRoleChange(change);
             replica.View.NotifyRoleChanged(change);
         }
@@ -192,7 +193,10 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
 
         // Detect divergence: at the same log index, this node must have the same store revision as the leader.
         if (input.Message is Heartbeat { Applied: { } applied, From: var from } && from == core.Leader)
+        {
             replica.Revisions.Compare(from, applied.Index, applied.Revision, isLeader: true);
+            _lag.OnLeaderApplied(applied.Index);
+        }
     }
 
     private void OnTick(Tick tick)

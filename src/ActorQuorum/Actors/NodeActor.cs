@@ -150,6 +150,7 @@ internal sealed class NodeActor : TurnActor
     {
         if (work is AwaitIndexes or MeasureSpace) _host.Storage.Tell(work);
         else if (work is HashState or SetStateAside) _host.Maintenance.Tell(work);
+        else if (work is PollMemberStatus) NotifyBackgroundTasks(work);
         else if (work is Request request) _router.Accept(request);
         else _electionOutbox.Add(work);
     }

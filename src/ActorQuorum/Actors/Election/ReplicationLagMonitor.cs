@@ -8,6 +8,10 @@ namespace ActorQuorum.Actors.Election;
 /// node itself if it has not applied entries of that age. Lag is measured in time, because the meaning of an entry count depends on the
 /// load. The <see cref="ElectionActor"/> calls it on each tick.
 /// </summary>
+/// <remarks>
+/// A follower's own commit index never exceeds its log, so it stands still while the follower waits for a snapshot or for entries. The
+/// follower therefore also measures itself against the applied index in the leader's heartbeats.
+/// </remarks>
 internal sealed class ReplicationLagMonitor(Replica replica)
 {
     public static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(15);
@@ -18,19 +22,32 @@ internal sealed class ReplicationLagMonitor(Replica replica)
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    private readonly TrailingIndex _committed = new(MaxLag, 0);
+    /// <summary>The commit index at each check of the last <see cref="MaxLag"/>.</summary>
+    private readonly Queue<(TimeSpan Time, long Index)> _recentCommits = [];
+
+    /// <summary>The last index that was known to be committed <see cref="MaxLag"/> ago.</summary>
+    private long _overdueIndex;
+    private long _leaderAppliedIndex;
 
     /// <summary>When each follower was last caught up or down. Counting from then gives a returning follower time to catch up.</summary>
     private Dictionary<MemberId, TimeSpan> _notBehindAt = [];
     private TimeSpan _nextAt;
 
-    public void Check(long commitIndex, IReadOnlyList<Progress> followers, TimeSpan now)
+    public void OnLeaderApplied(long index) => _leaderAppliedIndex = index;
+
+    /// <summary>Forgets the former leader's index, because a rollback to copied data directories can have undone its entries.</summary>
+    public void OnLeaderChanged() => _leaderAppliedIndex = 0;
+
+    public void Check(long ownCommitIndex, IReadOnlyList<Progress> followers, TimeSpan now)
     {
         if (now < _nextAt) return;
         _nextAt = now + s_period;
-        _committed.Follow(commitIndex, now);
+        var commitIndex = Math.Max(ownCommitIndex, _leaderAppliedIndex);
+        _recentCommits.Enqueue((now, commitIndex));
+        while (now - _recentCommits.Peek().Time >= MaxLag) _overdueIndex = _recentCommits.Dequeue().Index;
+        _overdueIndex = Math.Min(_overdueIndex, commitIndex);
         var applied = replica.View.State.AppliedIndex;
-        Report(ProblemKind.ApplyingBehind, applied >= _committed.Value || replica.View.Problems.Find(ProblemKind.Starting) is not null
+        Report(ProblemKind.ApplyingBehind, applied >= _overdueIndex || replica.View.Problems.Find(ProblemKind.Starting) is not null
             ? null
             : $"{replica.Name} is more than {MaxLag.TotalSeconds} s behind: it has not applied {commitIndex - applied} entries.");
         Report(ProblemKind.FollowersBehind, FindBehind(commitIndex, followers, now) is [_, ..] behind
@@ -45,7 +62,7 @@ internal sealed class ReplicationLagMonitor(Replica replica)
         List<string> behind = [];
         foreach (var follower in followers)
         {
-            var isBehind = follower.MatchIndex < _committed.Value && now - follower.LastHeard <= s_maxSilence;
+            var isBehind = follower.MatchIndex < _overdueIndex && now - follower.LastHeard <= s_maxSilence;
             var since = _notBehindAt[follower.Id] = isBehind ? earlier.GetValueOrDefault(follower.Id, now) : now;
             if (now - since >= MaxLag) behind.Add($"{replica.NameOf(follower.Id)} lacks {commitIndex - follower.MatchIndex} entries");
         }

@@ -13,7 +13,8 @@ namespace ActorQuorum.BackgroundTasks.Members;
 /// <list type="number">
 /// <item>An unhealthy leader transfers its leadership to a healthy voter.</item>
 /// <item>An unhealthy member is drained, which means that it sends its clients to other members, but only while the others form a healthy
-/// majority. A member whose state is stale is drained as long as any other member can serve.</item>
+/// majority. A member whose state is stale, or that is cut off from a leader that another member follows, is drained as long as any other
+/// member can serve.</item>
 /// <item>When the cause ends, the member serves clients again after a <see cref="CatchUpProbe"/> has shown that it is up to date.</item>
 /// </list>
 /// </remarks>
@@ -25,6 +26,8 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
     /// </summary>
     private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(1.5);
 
+    private static readonly TimeSpan s_pollPeriod = TimeSpan.FromSeconds(1);
+
     private const int MaxDoublings = 5;
 
     private readonly Replica _replica = context.Replica;
@@ -33,12 +36,15 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
     private TimeSpan _nextTransferAt;
     private int _attempts;
     private CatchUpProbe? _probe;
+    private TimeSpan _nextPollAt;
+    private bool _doOthersHaveLeader;
 
     public void Tick()
     {
         if (!context.IsLeading) _attempts = 0;
         var problems = _replica.View.Problems;
-        var cause = problems.DrainCause;
+        var cutOff = CheckCutOff();
+        var cause = problems.DrainCause ?? cutOff;
         _unhealthySince = cause is null ? null : _unhealthySince ?? context.Now;
         var isDue = context.Now - _unhealthySince >= s_delay;
         if (isDue) TryTransferLeadership(_replica.IsHealthy);
@@ -49,7 +55,7 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
         if (context.Now - _lowOnSpaceSince >= s_delay) TryTransferLeadership(_replica.IsPeerWithFreeSpace);
 
         var shouldDrain = isDue && (_replica.HasHealthyQuorumWithout(_replica.Self)
-            || (problems.All.Any(problem => problem.Kind.MakesStale()) && _replica.CanOthersServe()));
+            || ((cutOff is not null || problems.All.Any(problem => problem.Kind.MakesStale())) && _replica.CanOthersServe()));
 
         // A member that is drained (it has the problem Withdrawn) stays drained after the cause has ended, until it has caught up.
         var isCatchingUp = !shouldDrain && problems.Find(ProblemKind.Withdrawn) is not null && _replica.CanOthersServe() && !HasCaughtUp();
@@ -68,6 +74,24 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
 
         // NoLeader makes a remote client, whose call was already in flight, fail over to another member.
         return new(QuorumError.NoLeader, reason, CanWait: false);
+    }
+
+    /// <summary>
+    /// Returns the problem <see cref="ProblemKind.NoLeader"/> if it is this member's alone, so that the cluster moves on without it. Only
+    /// the other members know that, so they are polled while the problem lasts.
+    /// </summary>
+    private NodeProblem? CheckCutOff()
+    {
+        var noLeader = _replica.View.Problems.Find(ProblemKind.NoLeader);
+        if (noLeader is null) _doOthersHaveLeader = false;
+        else if (context.Now >= _nextPollAt)
+        {
+            _nextPollAt = context.Now + s_pollPeriod;
+            context.Tell(new PollMemberStatus(
+                poll => _doOthersHaveLeader = poll.Members.Any(member => member.Summary is { Leader.IsNone: false })));
+        }
+
+        return _doOthersHaveLeader ? noLeader : null;
     }
 
     private bool HasCaughtUp()

@@ -98,6 +98,46 @@ public sealed class QuorumProblemTests
     }
 
     [Fact]
+    public void A_member_that_gets_heartbeats_but_no_data_is_drained_until_it_has_caught_up()
+    {
+        _cluster.Drop<TestKit.Events.AppendEntries>(append => append.To == _followers[0].Name);
+        Run(_cluster.Put(_leader, "key", "1"));
+        Pass(14);
+        Drained().ShouldBeEmpty();
+
+        Pass(6);
+        Drained().ShouldBe([_followers[0]]);
+
+        _cluster.Heal();
+        Pass(5);
+        Drained().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_member_without_a_leader_is_drained_if_another_member_has_one()
+    {
+        _cluster.CutOneWay(_leader, _followers[0]);
+        _cluster.CutOneWay(_followers[0], _leader);
+        Pass(12);
+        Drained().ShouldBe([_followers[0]]);
+
+        _cluster.Heal();
+        Pass(5);
+        Drained().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void No_member_is_drained_if_none_has_a_leader()
+    {
+        _cluster.Drop<TestKit.Events.RequestVote>();
+        _cluster.Crash(_leader);
+        Pass(25);
+
+        _followers.ShouldAllBe(node => Kinds(node).Contains(ProblemKind.NoLeader));
+        Drained().ShouldBeEmpty();
+    }
+
+    [Fact]
     [Trait("Length", "medium")]
     public void A_late_member_becomes_a_voter_under_another_leader_although_its_companion_never_starts()
     {
@@ -116,6 +156,8 @@ public sealed class QuorumProblemTests
     private static IEnumerable<ProblemKind> Kinds(SimulatedNode node) => node.Actors!.View.Problems.All.Select(problem => problem.Kind);
 
     private static NodeProblem Find(SimulatedNode node, ProblemKind kind) => node.Actors!.View.Problems.Find(kind).ShouldNotBeNull();
+
+    private List<SimulatedNode> Drained() => [.. _cluster.Nodes.Where(node => node.IsRunning && node.Actors!.View.DrainReason is not null)];
 
     private void Fill(SimulatedNode node)
     {

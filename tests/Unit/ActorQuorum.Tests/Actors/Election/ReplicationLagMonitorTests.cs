@@ -38,6 +38,18 @@ public sealed class ReplicationLagMonitorTests
     public void A_node_reports_that_it_applies_too_slowly() =>
         Run(100, stored: commit => commit, applied: commit => commit / 2).Single().Kind.ShouldBe(ProblemKind.ApplyingBehind);
 
+    [Fact]
+    public void The_index_of_a_former_leader_does_not_count()
+    {
+        _watch.OnLeaderApplied(1_000_000);
+        Run(15, stored: null).ShouldBeEmpty();
+        Run(1, stored: null).Single().Kind.ShouldBe(ProblemKind.ApplyingBehind);
+
+        _watch.OnLeaderChanged();
+
+        Run(1, stored: null).ShouldBeEmpty();
+    }
+
     private IEnumerable<NodeProblem> Run(int seconds, Func<long, long>? stored, Func<long, long>? applied = null)
     {
         for (var i = 0; i < seconds; i++)
