@@ -23,7 +23,7 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("keep-alive answered while the log gives the lease less time",
             new Edit(Clock, "? LeaseState.Recorded : LeaseState.Alive;", "? LeaseState.Alive : LeaseState.Alive;"))
             with { Faults = ["HandOver"] },
-        Bug("keep-alive answered while a revoke waits to be applied", new Edit(Node, "&& !_pendingRevokes.ContainsValue(id)", ""))
+        Bug("keep-alive answered while a revoke waits to be applied", new Edit(Node, "&& !_pendingRevokeCounts.ContainsKey(id)", ""))
             with { Faults = ["StalledActor", "SlowDisk"] },
         Bug("leader does not track leases restored from a snapshot",
             new Edit(Store, "changes = _wasStateReplaced", "changes = _changes is null"))

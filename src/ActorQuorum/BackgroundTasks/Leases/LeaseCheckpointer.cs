@@ -14,6 +14,12 @@ internal sealed class LeaseCheckpointer
     /// <summary>The interval between scans for idle leases is the time since the election, divided by this number.</summary>
     private const int ScanIntervalDivisor = 4;
 
+    /// <summary>
+    /// Each idle lease that a scan finds delays the next scan by at least this time. Otherwise a young leader would rewrite all idle leases
+    /// every second, and granting a lease would cost more the more leases exist.
+    /// </summary>
+    private static readonly TimeSpan s_intervalPerLease = TimeSpan.FromMicroseconds(100);
+
     private static readonly TimeSpan s_minScanInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_maxScanInterval = TimeSpan.FromMinutes(1);
 
@@ -22,11 +28,13 @@ internal sealed class LeaseCheckpointer
     private List<LeaseTime> _proposed = [];
     private TimeSpan _leaderSince;
     private TimeSpan _lastScanAt;
+    private int _lastIdleCount;
 
     public void Restart(TimeSpan now)
     {
         _idle.Clear();
         _renewed.Clear();
+        _lastIdleCount = 0;
         (_proposed, _leaderSince, _lastScanAt) = ([], now, now);
     }
 
@@ -89,9 +97,11 @@ internal sealed class LeaseCheckpointer
     private void ScanForIdleLeases(LeaseClock clock, TimeSpan now)
     {
         var tenure = _lastScanAt - _leaderSince;
-        var interval = TimeSpan.FromTicks(Math.Clamp(tenure.Ticks / ScanIntervalDivisor, s_minScanInterval.Ticks, s_maxScanInterval.Ticks));
+        var ticks = Math.Max(tenure.Ticks / ScanIntervalDivisor, _lastIdleCount * s_intervalPerLease.Ticks);
+        var interval = TimeSpan.FromTicks(Math.Clamp(ticks, s_minScanInterval.Ticks, s_maxScanInterval.Ticks));
         if (now - _lastScanAt < interval) return;
         _lastScanAt = now;
         foreach (var id in clock.FindIdle(now, interval / 2).Order()) _idle.Enqueue(id);
+        _lastIdleCount = _idle.Count;
     }
 }

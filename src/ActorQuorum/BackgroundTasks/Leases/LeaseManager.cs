@@ -42,6 +42,9 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
     /// <summary>The lease IDs of the revokes that this leader has proposed but not yet applied, by request ID.</summary>
     private readonly Dictionary<long, long> _pendingRevokes = [];
 
+    /// <summary>The number of <see cref="_pendingRevokes"/> for each lease ID, so that a keep-alive need not search them.</summary>
+    private readonly Dictionary<long, int> _pendingRevokeCounts = [];
+
     /// <summary>The term in which this node has restarted the timers of all leases.</summary>
     private long _startedInTerm;
 
@@ -106,11 +109,15 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
         if (request.Payload.Span is not [_, (byte)CommandKind.LeaseRevoke, ..]) return;
         if (!Command.TryDecode(request.Payload, out _, out var message) || LeaseFields.Read(message, out var fields) is not null) return;
         _leases.ExpectRevoke(fields.Id);
-        _pendingRevokes[request.Id] = fields.Id;
+        if (_pendingRevokes.TryAdd(request.Id, fields.Id))
+            _pendingRevokeCounts[fields.Id] = _pendingRevokeCounts.GetValueOrDefault(fields.Id) + 1;
     }
 
     /// <summary>Called when a command was applied, overwritten by another leader's entry, or rejected.</summary>
-    public void OnCommandCompleted(long requestId) => _pendingRevokes.Remove(requestId);
+    public void OnCommandCompleted(long requestId)
+    {
+        if (_pendingRevokes.Remove(requestId, out var id) && --_pendingRevokeCounts[id] == 0) _pendingRevokeCounts.Remove(id);
+    }
 
     /// <summary>
     /// Responds to a keep-alive as soon as a majority has confirmed leadership, without waiting for a slow command to be applied. This is
@@ -120,7 +127,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
     public CommandResult? TryRespondEarly(Request request)
     {
         if (!AreTimersRunning || ReadId(request, out var kind) is not { } id || kind != CommandKind.LeaseKeepAlive) return null;
-        return _leases.Find(id, context.Now, out _, out _) == LeaseState.Alive && !_pendingRevokes.ContainsValue(id)
+        return _leases.Find(id, context.Now, out _, out _) == LeaseState.Alive && !_pendingRevokeCounts.ContainsKey(id)
             ? Respond(request)
             : null;
     }
@@ -156,7 +163,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
     /// </summary>
     private bool GrantsRevokedId(Request request) =>
         _pendingRevokes.Count > 0 && Command.TryDecode(request.Payload, out var kind, out var message) && kind == CommandKind.LeaseGrant
-        && LeaseFields.Read(message, out var grant) is null && _pendingRevokes.ContainsValue(grant.GrantedId);
+        && LeaseFields.Read(message, out var grant) is null && _pendingRevokeCounts.ContainsKey(grant.GrantedId);
 
     private void Start()
     {

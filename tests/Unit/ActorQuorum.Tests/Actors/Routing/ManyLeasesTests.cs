@@ -85,6 +85,26 @@ public sealed class ManyLeasesTests
     }
 
     [Fact]
+    public void The_rate_of_checkpoints_does_not_grow_with_the_number_of_leases_and_each_term_begins_with_one()
+    {
+        const int Count = 50_000;
+        var clock = new LeaseClock();
+        var checkpointer = new LeaseCheckpointer();
+        clock.Apply(Change(LeaseChangeKind.Granted, CreateIds(Count)), TimeSpan.Zero);
+
+        Enumerable.Range(1, 6).Select(CountCheckpoints).ShouldBe([Count, 0, 0, 0, 0, Count]);
+        checkpointer.Restart(TimeSpan.FromSeconds(6));
+        CountCheckpoints(7).ShouldBe(Count);
+
+        int CountCheckpoints(int second)
+        {
+            var count = 0;
+            while (checkpointer.TakeCommand(clock, TimeSpan.FromSeconds(second), mayCheckpoint: true) is not null) count += MaxStep;
+            return count;
+        }
+    }
+
+    [Fact]
     public void Checkpoints_and_expiries_of_a_newer_release_are_read_without_their_unknown_fields()
     {
         byte[] unknownField = [(9 << 3) | 2, 2, 1 << 3, 5];
