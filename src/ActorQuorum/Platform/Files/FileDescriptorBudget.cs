@@ -7,7 +7,7 @@ namespace ActorQuorum.Platform.Files;
 /// </summary>
 /// <param name="limit">The most descriptors that the process can open.</param>
 /// <param name="countOpen">Counts the open descriptors.</param>
-/// <param name="time">Limits the counting to once a second. If null, each call counts.</param>
+/// <param name="time">Limits the counting to once a second, or less often if many are open. If null, each call counts.</param>
 internal sealed class FileDescriptorBudget(int limit, Func<int> countOpen, TimeProvider? time = null)
 {
     /// <summary>Connections to members that are always accepted: enough for a cluster of seven.</summary>
@@ -19,7 +19,11 @@ internal sealed class FileDescriptorBudget(int limit, Func<int> countOpen, TimeP
     /// <summary>The runtime loads assemblies when they are first needed, and keeps two descriptors for each.</summary>
     private const int RuntimeFiles = 48;
 
-    private static readonly TimeSpan s_countPeriod = TimeSpan.FromSeconds(1);
+    /// <summary>
+    /// A count visits every open descriptor, and each new connection asks for one. The period between counts therefore grows with their
+    /// number, so that accepting a connection costs the same however many are open.
+    /// </summary>
+    private const int MaxCountedPerSecond = 1000;
 
     private int _connections;
     private int _reserved;
@@ -63,7 +67,8 @@ internal sealed class FileDescriptorBudget(int limit, Func<int> countOpen, TimeP
         if (time is not null)
         {
             var (last, now) = (Volatile.Read(ref _countedAt), time.GetTimestamp());
-            var isFresh = last != 0 && time.GetElapsedTime(last, now) < s_countPeriod;
+            var period = TimeSpan.FromSeconds(Math.Max(1, Used / MaxCountedPerSecond));
+            var isFresh = last != 0 && time.GetElapsedTime(last, now) < period;
             if (isFresh || Interlocked.CompareExchange(ref _countedAt, now, last) != last) return Used;
         }
 
