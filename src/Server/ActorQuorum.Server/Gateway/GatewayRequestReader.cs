@@ -33,29 +33,19 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
         while (true)
         {
             var read = await body.ReadAsync(cancellationToken);
-            var length = FindDocumentLength(read.Buffer, read.IsCompleted);
-            if ((length > 0 ? length : read.Buffer.Length) > limitBytes)
+            SequencePosition? documentEnd = null;
+            try
             {
-                var detail = $"actorquorum: the JSON exceeds {limitBytes} bytes; send less data, or use gRPC";
-                throw new Status(StatusCode.ResourceExhausted, detail).ToException();
+                documentEnd = TryParse(read);
+            }
+            finally
+            {
+                // End the read after a rejection too, because Kestrel then discards the rest of the body, and logs an error if it cannot.
+                body.AdvanceTo(documentEnd ?? read.Buffer.Start, documentEnd ?? read.Buffer.End);
             }
 
-            if (read.Buffer.Length > _reservedBytes && !TryReserve(read.Buffer.Length)) throw ErrorTable.TooManyRequests.ToException();
-            if (length > 0)
-            {
-                var document = read.Buffer.Slice(0, length);
-                Current = GatewayJson.Read(document.ToArray(), type, budget);
-                Metrics?.RecordReceived(Current.CalculateSize());
-                body.AdvanceTo(document.End);
-                Dispose();
-                return true;
-            }
-
-            body.AdvanceTo(read.Buffer.Start, read.Buffer.End);
-            if (read.IsCompleted)
-            {
-                return false;
-            }
+            if (documentEnd is not null) return true;
+            if (read.IsCompleted) return false;
         }
     }
 
@@ -64,6 +54,25 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
     {
         budget.Return(_reservedBytes);
         _reservedBytes = 0;
+    }
+
+    /// <summary>Parses the first document into <see cref="Current"/> and returns its end, or null if it is not complete.</summary>
+    private SequencePosition? TryParse(ReadResult read)
+    {
+        var length = FindDocumentLength(read.Buffer, read.IsCompleted);
+        if ((length > 0 ? length : read.Buffer.Length) > limitBytes)
+        {
+            var detail = $"actorquorum: the JSON exceeds {limitBytes} bytes; send less data, or use gRPC";
+            throw new Status(StatusCode.ResourceExhausted, detail).ToException();
+        }
+
+        if (read.Buffer.Length > _reservedBytes && !TryReserve(read.Buffer.Length)) throw ErrorTable.TooManyRequests.ToException();
+        if (length == 0) return null;
+        var document = read.Buffer.Slice(0, length);
+        Current = GatewayJson.Read(document.ToArray(), type, budget);
+        Metrics?.RecordReceived(Current.CalculateSize());
+        Dispose();
+        return document.End;
     }
 
     private bool TryReserve(long sizeBytes)

@@ -29,6 +29,24 @@ public sealed class GatewayMemoryTests
         (await requests.MoveNext(CancellationToken.None).InTime()).ShouldBeFalse();
     }
 
+    /// <summary>Kestrel reads the rest of the body after the call, and logs an error if the call's last read has not ended.</summary>
+    [Theory]
+    [InlineData("{]")]
+    [InlineData("""{"ID":[]}""")]
+    [InlineData("""{"ID":"1", "x":"above the limit"}""")]
+    public async Task A_rejected_stream_request_leaves_the_body_readable(string json)
+    {
+        var pipe = new Pipe();
+        using var requests =
+            new GatewayRequestReader(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 20, MemoryBudget.Unlimited);
+        await pipe.Writer.WriteAsync(System.Text.Encoding.UTF8.GetBytes(json));
+
+        await Should.ThrowAsync<RpcException>(() => requests.MoveNext(CancellationToken.None));
+
+        await pipe.Writer.CompleteAsync();
+        (await pipe.Reader.ReadAsync()).IsCompleted.ShouldBeTrue();
+    }
+
     [Fact]
     public async Task An_incomplete_stream_request_is_charged_to_the_budget_until_it_is_read()
     {
