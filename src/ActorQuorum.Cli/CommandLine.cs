@@ -10,6 +10,7 @@ using ActorQuorum.Cli.Commands.Users;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Native;
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Cli;
 
@@ -144,6 +145,14 @@ internal static class CommandLine
         {
             ErrorLine.Write(e.Message);
             return ExitCode.Usage;
+        }
+        catch (OutOfMemoryException)
+        {
+            // An input within its size limit can still parse into many times its size, and a response has no limit.
+            ErrorLine.Write(
+                $"out of memory, with a heap of {Show.Size(HeapBudget.Process.TotalBytes)}: "
+                + "give the command more memory, or let it handle less data at once.");
+            return ExitCode.Failed;
         }
     }
 

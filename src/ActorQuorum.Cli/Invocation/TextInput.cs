@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Cli.Invocation;
@@ -7,29 +8,37 @@ namespace ActorQuorum.Cli.Invocation;
 /// <param name="reader">The text. It is closed with this instance, unless it is the terminal.</param>
 internal sealed class TextInput(string name, TextReader reader) : IDisposable
 {
+    /// <summary>
+    /// The memory that is allowed for each byte of input. Reading a line takes four bytes, because it is copied once as UTF-16, and the
+    /// rest is for parsing it.
+    /// </summary>
+    private const int HeapBytesPerByte = 8;
+
     /// <summary>The number of the line that was read last, starting at 1.</summary>
     public int LineNumber { get; private set; }
 
-    /// <summary>Whether the path given to <see cref="OpenLines"/> is a pipe, which can be read only once.</summary>
+    /// <summary>Whether the input is a pipe, which can be read only once.</summary>
     public bool IsPipe { get; private init; }
+
+    /// <summary>Whether the heap is too small for the size that the command normally accepts.</summary>
+    private bool IsLimitedByHeap { get; init; }
 
     /// <param name="what">The name of the input in messages, such as "the transaction".</param>
     /// <param name="path">The file, or null for standard input.</param>
-    /// <param name="maxBytes">The size above which the input is rejected.</param>
+    /// <param name="maxBytes">The size above which the input is rejected. A small heap lowers it.</param>
     /// <exception cref="CommandFailedException">The file cannot be opened.</exception>
     public static TextInput Open(string what, string? path, int maxBytes)
     {
         var name = $"{what} from {path ?? "standard input"}";
-        if (path is not null) return new(name, new StrictStreamReader(Translate(name, () => File.OpenRead(path)), maxBytes));
-        return new(name, Console.IsInputRedirected ? new StrictStreamReader(Console.OpenStandardInput(), maxBytes) : Console.In);
+        if (path is not null) return Open(name, Translate(name, () => File.OpenRead(path)), maxBytes, limitsLines: false);
+        return Console.IsInputRedirected ? Open(name, Console.OpenStandardInput(), maxBytes, limitsLines: false) : new(name, Console.In);
     }
 
     /// <summary>Opens a file, and limits the size of each line instead of the total size.</summary>
     public static TextInput OpenLines(string what, string path, int maxLineBytes)
     {
         var name = $"{what} from {path}";
-        var file = Translate(name, () => File.OpenRead(path));
-        return new(name, new StrictStreamReader(file, maxLineBytes, limitsLines: true)) { IsPipe = !file.CanSeek };
+        return Open(name, Translate(name, () => File.OpenRead(path)), maxLineBytes, limitsLines: true);
     }
 
     /// <summary>Returns the next line, or null at the end.</summary>
@@ -37,7 +46,17 @@ internal sealed class TextInput(string name, TextReader reader) : IDisposable
     public string? ReadLine()
     {
         LineNumber++;
-        return Translate(name, reader.ReadLine);
+        try
+        {
+            return Translate(name, reader.ReadLine);
+        }
+        catch (CommandFailedException e) when (IsLimitedByHeap && e.InnerException is TextTooLargeException)
+        {
+            throw new CommandFailedException(
+                ExitCode.Usage,
+                $"{e.Message} If it is, give {ThisProgram.Name} more memory, because the limit is an eighth of its heap.",
+                e);
+        }
     }
 
     /// <summary>Returns the next line that is not blank, or null at the end.</summary>
@@ -55,6 +74,15 @@ internal sealed class TextInput(string name, TextReader reader) : IDisposable
     public void Dispose()
     {
         if (reader is StrictStreamReader) reader.Dispose();
+    }
+
+    private static TextInput Open(string name, Stream stream, int maxBytes, bool limitsLines)
+    {
+        var limitBytes = (int)Math.Min(maxBytes, HeapBudget.Process.TotalBytes / HeapBytesPerByte);
+        return new(name, new StrictStreamReader(stream, limitBytes, limitsLines))
+        {
+            IsPipe = !stream.CanSeek, IsLimitedByHeap = limitBytes < maxBytes,
+        };
     }
 
     private static T Translate<T>(string name, Func<T> read)

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Cli.Nodes;
 
@@ -22,6 +23,8 @@ internal enum StopRequest
 /// <summary>Waits for requests to stop: signals, the service manager of Windows, and <c>q</c> on standard input.</summary>
 internal sealed class StopRequests : IDisposable
 {
+    private const int MaxLineBytes = 64 << 10;
+
     private readonly TaskCompletionSource<StopRequest> _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _requestedAgain = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration[] _signals;
@@ -102,7 +105,7 @@ internal sealed class StopRequests : IDisposable
     private void Listen()
     {
         // Do not use Console.In, because it changes the settings of the terminal.
-        using var input = new StreamReader(Console.OpenStandardInput());
+        using var input = new StrictStreamReader(Console.OpenStandardInput(), MaxLineBytes, limitsLines: true);
         try
         {
             while (input.ReadLine() is { } line)
@@ -113,7 +116,7 @@ internal sealed class StopRequests : IDisposable
         }
         catch (IOException)
         {
-            // Treat an unreadable input like a closed one.
+            // Treat an input that is unreadable or is not text, such as /dev/zero, like a closed one.
         }
 
         if (_belongsToCluster)

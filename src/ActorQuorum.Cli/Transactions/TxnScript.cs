@@ -17,6 +17,8 @@ internal sealed class TxnScript(TextInput input, Keyspace keys, TextWriter? prom
     public const int MaxBytes = 64 << 20;
     private const int MaxLines = 10_000;
 
+    private const int MaxQuotedLength = 500;
+
     private bool _hasEnded;
 
     /// <exception cref="CommandFailedException">A line is invalid. The message says which one, and why.</exception>
@@ -38,9 +40,12 @@ internal sealed class TxnScript(TextInput input, Keyspace keys, TextWriter? prom
         if (prompts is not null || _hasEnded || input.ReadNonBlankLine() is not { } extra) return txn;
         throw new CommandFailedException(
             ExitCode.Usage,
-            $"line {input.LineNumber} of the transaction, '{extra}', is after its third part. Each blank line ends a part: "
+            $"line {input.LineNumber} of the transaction, '{Shorten(extra)}', is after its third part. Each blank line ends a part: "
             + "remove the extra ones.");
     }
+
+    /// <summary>Limits the part of the input that an error repeats, because a line can have many megabytes.</summary>
+    private static string Shorten(string text) => text.Length <= MaxQuotedLength ? text : $"{text.AsSpan(0, MaxQuotedLength)}…";
 
     private void ReadPart(string title, Action<string> parseLine)
     {
@@ -58,7 +63,9 @@ internal sealed class TxnScript(TextInput input, Keyspace keys, TextWriter? prom
             catch (FormatException e)
             {
                 throw new CommandFailedException(
-                    ExitCode.Usage, $"line {input.LineNumber} of the transaction, '{line}': {e.Message.TrimEnd('.')}.", e);
+                    ExitCode.Usage,
+                    $"line {input.LineNumber} of the transaction, '{Shorten(line)}': {Shorten(e.Message).TrimEnd('.')}.",
+                    e);
             }
         }
 

@@ -11,7 +11,7 @@ namespace ActorQuorum.TextFiles;
 /// <param name="maxBytes">The size above which the input is rejected.</param>
 /// <param name="limitsLines">Whether <paramref name="maxBytes"/> applies to each line instead of the whole input.</param>
 internal sealed class StrictStreamReader(Stream stream, int maxBytes, bool limitsLines = false)
-    : StreamReader(new LimitedStream(stream, maxBytes, limitsLines ? "a line" : "it"), s_utf8)
+    : StreamReader(new LimitedStream(stream, maxBytes), s_utf8)
 {
     /// <summary>
     /// Marks invalid UTF-8 with a Unicode noncharacter, because U+FFFD can be part of a user's data. A decoder that throws could not
@@ -37,7 +37,7 @@ internal sealed class StrictStreamReader(Stream stream, int maxBytes, bool limit
     /// <exception cref="IOException">The input is unreadable, too large or invalid (<see cref="InvalidTextException"/>).</exception>
     public override string? ReadLine()
     {
-        if (limitsLines) ((LimitedStream)BaseStream).ResetCount();
+        if (limitsLines) ((LimitedStream)BaseStream).BeginLine(_lineNumber + 1);
         var line = base.ReadLine();
         CheckLine(line);
 
@@ -60,9 +60,10 @@ internal sealed class StrictStreamReader(Stream stream, int maxBytes, bool limit
     }
 
     /// <summary>Ends the reading of an endless input, such as <c>/dev/zero</c>, before it exhausts the memory.</summary>
-    private sealed class LimitedStream(Stream inner, int maxBytes, string subject) : Stream
+    private sealed class LimitedStream(Stream inner, int maxBytes) : Stream
     {
         private long _bytesRead;
+        private int? _lineNumber;
 
         public override bool CanRead => true;
 
@@ -74,15 +75,18 @@ internal sealed class StrictStreamReader(Stream stream, int maxBytes, bool limit
 
         public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
-        public void ResetCount() => _bytesRead = 0;
+        public void BeginLine(int number)
+        {
+            _lineNumber = number;
+            _bytesRead = 0;
+        }
 
         public override int Read(byte[] buffer, int offset, int count)
         {
             var length = inner.Read(buffer, offset, count);
             _bytesRead += length;
-            return _bytesRead <= maxBytes
-                ? length
-                : throw new IOException($"{subject} is larger than {maxBytes} bytes, which is the limit; check that it is the right file.");
+            if (_bytesRead <= maxBytes) return length;
+            throw new TextTooLargeException(_lineNumber is null ? "it" : $"line {_lineNumber}", maxBytes);
         }
 
         public override void Flush() => throw new NotSupportedException();
@@ -100,6 +104,10 @@ internal sealed class StrictStreamReader(Stream stream, int maxBytes, bool limit
         }
     }
 }
+
+/// <summary>A user's text, or one of its lines, exceeds its size limit.</summary>
+internal sealed class TextTooLargeException(string subject, int maxBytes)
+    : IOException($"{subject} is larger than {maxBytes} bytes, which is the limit; check that it is the right file.");
 
 /// <summary>A line of a user's text is not valid in its encoding.</summary>
 internal sealed class InvalidTextException(int line, string found) : IOException($"line {line} has {found}: {Remedy}.")

@@ -111,6 +111,12 @@ public sealed class TxnScriptTests
         refused.Message.ShouldContain(why);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("\n\n\n")]
+    public void An_error_repeats_only_the_start_of_a_long_line(string before) =>
+        Should.Throw<CommandFailedException>(() => Read(before + new string('x', 100_000))).Message.Length.ShouldBeLessThan(2000);
+
     [Fact]
     public void An_interactive_user_can_retype_an_invalid_line()
     {

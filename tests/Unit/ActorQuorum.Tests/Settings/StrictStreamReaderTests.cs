@@ -80,7 +80,7 @@ public sealed class StrictStreamReaderTests : IDisposable
         using var reader = new StrictStreamReader(new MemoryStream(Encoding.ASCII.GetBytes(text)), 10_000, limitsLines: true);
 
         for (var line = 0; line < 5000; line++) reader.ReadLine().ShouldBe("short");
-        Should.Throw<IOException>(reader.ReadLine).Message.ShouldStartWith("a line is larger than 10000 bytes");
+        Should.Throw<IOException>(reader.ReadLine).Message.ShouldStartWith("line 5001 is larger than 10000 bytes");
     }
 
     [Fact]
