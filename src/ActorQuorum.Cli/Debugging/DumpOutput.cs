@@ -2,7 +2,6 @@ using System.Text.Json;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Server.Debug.Wire;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Debugging;
 
@@ -36,7 +35,7 @@ internal static class DumpOutput
             TerminalText.WriteLine($"{failure.Name} at {failure.Address}: {failure.Reason}");
     }
 
-    private static Table NodeTable(MemberDump[] responding)
+    private static TextTable NodeTable(MemberDump[] responding)
     {
         var table = Tables.Create(["", .. responding.Select(dump => Tables.Escape(dump.Name))]);
         table.AddRow(["endpoint", .. responding.Select(dump => Tables.Escape(dump.Address))]);
@@ -71,7 +70,7 @@ internal static class DumpOutput
         _ => Tables.Escape(value),
     };
 
-    private static Table FollowerTable(DumpResponse leader)
+    private static TextTable FollowerTable(DumpResponse leader)
     {
         var rows = leader.Followers
             .Select(follower => (follower.Name, Fields: DumpFields.GetFields(follower, leader.LastIndex).ToArray()))

@@ -1,6 +1,5 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Doctor;
 

@@ -5,7 +5,6 @@ using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.EtcdSnapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Offline;
 

@@ -2,7 +2,6 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd.Auth;
 using Google.Protobuf;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using Google.Protobuf;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 

@@ -1,6 +1,5 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 

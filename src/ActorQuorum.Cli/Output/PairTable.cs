@@ -13,7 +13,7 @@ internal static class PairTable
     private const int MaxCellLength = 60;
 
     /// <summary>Creates a table of the non-null pairs. Returns null if there are none.</summary>
-    public static Table? Pairs(IReadOnlyCollection<KeyValue?> pairs, Keyspace keys)
+    public static TextTable? Pairs(IReadOnlyCollection<KeyValue?> pairs, Keyspace keys)
     {
         KeyValue[] present = [.. pairs.OfType<KeyValue>()];
         if (present.Length == 0) return null;
@@ -33,7 +33,7 @@ internal static class PairTable
         return table;
     }
 
-    public static int Print(Table? table, string summary)
+    public static int Print(TextTable? table, string summary)
     {
         if (table is not null) Tables.Print(table);
         Console.WriteLine(summary);

@@ -3,7 +3,6 @@ using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 

@@ -10,18 +10,12 @@ internal static class Tables
     // The console width for redirected output. It is wide enough that rows do not wrap, so scripts can parse them.
     private const int RedirectedWidth = 240;
 
-    public static Table Create(params string[] columns)
-    {
-        var table = new Table().Border(TableBorder.Rounded);
-        foreach (var column in columns)
-            table.AddColumn(new TableColumn(column).NoWrap());
-        return table;
-    }
+    public static TextTable Create(params string[] columns) => new(columns.Select(column => new TableColumn(column).NoWrap()));
 
     /// <summary>Escapes control characters and markup in the text of a cell.</summary>
     public static string Escape(string text) => Markup.Escape(TerminalText.Escape(text));
 
-    public static void Print(Table table)
+    public static void Print(TextTable table)
     {
         var isColoured = Palette.IsEnabled;
         var console = AnsiConsole.Create(new AnsiConsoleSettings
@@ -31,6 +25,6 @@ internal static class Tables
         });
         if (Console.IsOutputRedirected)
             console.Profile.Width = RedirectedWidth;
-        console.Write(table);
+        table.WriteTo(console);
     }
 }

@@ -3,7 +3,6 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

@@ -7,7 +7,6 @@ using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
