@@ -23,14 +23,22 @@ internal sealed class DeferredLockWatches
     /// <summary>Limits the history that a deferred watch retains, and must search when it wakes.</summary>
     public const int MaxRevisions = 256;
 
-    private readonly HashSet<Watch> _watches = [];
+    /// <summary>
+    /// The holder of a longer queue is not searched. Its release still wakes only a few watches, because only the waiters near the head
+    /// watch the whole queue (see <see cref="QueuePosition.MaxLeasesAhead"/>).
+    /// </summary>
+    private const int MaxScannedKeys = 256;
+
+    /// <summary>The watches with their first unread revision, oldest first, so that finding the overdue ones visits no others.</summary>
+    private readonly LinkedList<(Watch Watch, long Since)> _byAge = [];
+    private readonly Dictionary<Watch, LinkedListNode<(Watch Watch, long Since)>> _watches = [];
 
     /// <summary>The start of the queue that was read last, and its exclusive holder. All watches of one release share that read.</summary>
     private (ReadOnlyMemory<byte> Queue, byte[]? Key) _holder;
 
-    public Watch[] ToArray() => [.. _watches];
+    public Watch[] ToArray() => [.. _watches.Keys];
 
-    public bool Contains(Watch watch) => watch.LockOwner is not null && _watches.Contains(watch);
+    public bool Contains(Watch watch) => watch.LockOwner is not null && _watches.ContainsKey(watch);
 
     /// <summary>Whether a change cannot admit any waiter of a watch. <paramref name="index"/> must include that change.</summary>
     public bool CanDefer(Watch watch, KeyVersion change, IKeyReader index)
@@ -41,22 +49,23 @@ internal sealed class DeferredLockWatches
         return _holder.Key is { } holder && !holder.AsSpan().StartsWith(owner);
     }
 
-    public void Add(Watch watch) => _watches.Add(watch);
+    /// <summary>Defers a watch during the batch of changes that begins at a revision, unless the watch is deferred already.</summary>
+    public void Add(Watch watch, long revision)
+    {
+        if (!_watches.ContainsKey(watch)) _watches.Add(watch, _byAge.AddLast((watch, revision)));
+    }
 
     public void Remove(Watch watch)
     {
-        if (watch.LockOwner is not null) _watches.Remove(watch);
+        if (watch.LockOwner is not null && _watches.Remove(watch, out var node)) _byAge.Remove(node);
     }
 
-    /// <summary>Ends the matching of the changes up to a revision, and returns the watches that have been deferred for too long.</summary>
-    public Watch[] EndBatch(long revision)
-    {
-        _holder = default;
-        List<Watch>? overdue = null;
-        foreach (var watch in _watches)
-            if (revision - watch.NextRevision >= MaxRevisions) (overdue ??= []).Add(watch);
-        return overdue?.ToArray() ?? [];
-    }
+    /// <summary>Ends the matching of a batch of changes, after which a lock may have another holder.</summary>
+    public void EndBatch() => _holder = default;
+
+    /// <summary>Returns a watch that has been deferred for too long at a revision, or null.</summary>
+    public Watch? FindOverdue(long revision) =>
+        _byAge.First is { } oldest && revision - oldest.Value.Since >= MaxRevisions ? oldest.Value.Watch : null;
 
     /// <summary>Returns the first key of a queue if it excludes all other waiters and is cheap to find, or else null.</summary>
     private static byte[]? FindExclusiveHolder(KeyInterval queue, IKeyReader index)
@@ -68,10 +77,12 @@ internal sealed class DeferredLockWatches
         {
             using var reads = DiskReads.Forbid();
             using var meter = ReadMeter.BeginShared();
+            var total = index.Count(keys);
+            if (total > MaxScannedKeys) return null;
 
             // The keys of a busy lock are all in the memtable, whose scan skips the former holders' tombstones much faster.
             var (oldest, count) = index is KeyIndexRoot root ? FindOldest(new(root, keys, IKeyReader.Newest)) : (null, 0);
-            first = count == index.Count(keys) ? oldest : FindOldest(index.Scan(keys)).Oldest;
+            first = count == total ? oldest : FindOldest(index.Scan(keys)).Oldest;
         }
         catch (Exception failure) when (failure is ValueUnavailableException or LongReadException)
         {

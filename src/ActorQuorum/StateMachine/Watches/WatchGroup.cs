@@ -14,27 +14,24 @@ internal sealed class WatchGroup(KeyInterval keys)
 }
 
 /// <summary>
-/// Finds the watches that match a key. Watches on the same interval share a group. Single-key and prefix watches are found by hash
-/// lookup, so the cost does not grow with the number of watches. Watches on any other range are scanned linearly.
+/// Finds the watches that match a key. Watches on the same interval share a group. The group of a single key is found by hash lookup, and
+/// those of ranges and prefixes in an interval tree, so a change never visits the watches of other keys.
 /// </summary>
 internal sealed class WatchGroups
 {
-    private readonly Dictionary<KeyInterval, WatchGroup> _byKey = new(IntervalEquality.Instance);
-    private readonly Dictionary<KeyInterval, WatchGroup> _byPrefix = new(IntervalEquality.Instance);
-    private readonly Dictionary<KeyInterval, WatchGroup> _byRange = new(IntervalEquality.Instance);
+    private readonly Dictionary<KeyInterval, WatchGroup> _groups = new(IntervalEquality.Instance);
+    private readonly IntervalTree<WatchGroup> _ranges = new();
 
-    private readonly SortedList<int, int> _prefixLengths = [];
-
-    public IEnumerable<WatchGroup> All => _byKey.Values.Concat(_byPrefix.Values).Concat(_byRange.Values);
+    public IEnumerable<WatchGroup> All => _groups.Values;
 
     public void Add(Watch watch)
     {
         var keys = watch.Options.Keys;
-        var groups = GetGroups(keys, out var lookupKey);
-        if (!groups.TryGetValue(lookupKey, out var group))
+        if (!_groups.TryGetValue(keys, out var group))
         {
-            groups.Add(lookupKey, group = new(keys));
-            if (groups == _byPrefix) _prefixLengths[lookupKey.Start.Length] = _prefixLengths.GetValueOrDefault(lookupKey.Start.Length) + 1;
+            group = new(keys);
+            _groups.Add(keys, group);
+            if (!keys.IsSingle) _ranges.Add(keys, group);
         }
 
         (watch.Group, watch.IndexInGroup) = (group, group.Watches.Count);
@@ -49,26 +46,16 @@ internal sealed class WatchGroups
         group.Watches.RemoveAt(group.Watches.Count - 1);
         watch.Group = null;
         if (group.Watches.Count > 0) return;
-        var groups = GetGroups(group.Keys, out var lookupKey);
-        groups.Remove(lookupKey);
-        if (groups == _byPrefix && --_prefixLengths[lookupKey.Start.Length] == 0) _prefixLengths.Remove(lookupKey.Start.Length);
+        _groups.Remove(group.Keys);
+        if (!group.Keys.IsSingle) _ranges.Remove(group.Keys);
     }
 
-    /// <summary>Collects the groups that contain the key and have waiting watches.</summary>
+    /// <summary>Fills an empty list with the groups that contain the key and have waiting watches.</summary>
     public void Find(byte[] key, List<WatchGroup> found)
     {
-        if (_byKey.Count > 0 && _byKey.TryGetValue(new(key, default), out var exact) && exact.WaitingCount > 0) found.Add(exact);
-        for (var i = 0; i < _prefixLengths.Count && _prefixLengths.GetKeyAtIndex(i) is var length && length <= key.Length; i++)
-            if (_byPrefix.TryGetValue(new(key.AsMemory(0, length), default), out var group) && group.WaitingCount > 0) found.Add(group);
-        foreach (var (_, group) in _byRange)
-            if (group.WaitingCount > 0 && group.Keys.Contains(key)) found.Add(group);
-    }
-
-    /// <summary>Returns the dictionary and the lookup key for an interval. A prefix is stored without its range end.</summary>
-    private Dictionary<KeyInterval, WatchGroup> GetGroups(KeyInterval keys, out KeyInterval lookupKey)
-    {
-        lookupKey = keys.IsPrefix ? new(keys.Start, default) : keys;
-        return keys.IsSingle ? _byKey : lookupKey.IsSingle ? _byPrefix : _byRange;
+        if (_groups.TryGetValue(new(key, default), out var exact)) found.Add(exact);
+        _ranges.Find(key, found);
+        found.RemoveAll(static group => group.WaitingCount == 0);
     }
 }
 

@@ -277,7 +277,8 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         // If revisions were compacted before they could be matched, or were skipped by a restore, any watch may be affected. Wake them all,
         // so that each can check its own position.
         if (source.Retained.Highest > first || source.History.Gaps.HasEndBetween(first, matchedRevision)) WakeAll(woken);
-        foreach (var overdue in _deferred.EndBatch(matchedRevision)) Wake(overdue, first, woken);
+        _deferred.EndBatch();
+        while (_deferred.FindOverdue(matchedRevision) is { } overdue) Wake(overdue, first, woken);
         Volatile.Write(ref _matchedRevision, matchedRevision);
     }
 
@@ -293,7 +294,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
             if (index is not null && _deferred.CanDefer(watch, change, index))
             {
                 Advance(watch, first);
-                _deferred.Add(watch);
+                _deferred.Add(watch, first);
             }
             else
             {
