@@ -149,7 +149,9 @@ public sealed class EtcdServer : IAsyncDisposable
         var (listeners, monitors) = (resolved.ConvertAll(clients.Add), monitoringAddresses.ConvertAll(monitoring.Add));
         var admin = adminAddresses is [var adminAddress] ? new AdminAddress(clients.Add(adminAddress)) : null;
         remote.IsAdminAddress = admin is null ? null : admin.Matches;
-        var api = new EtcdApi(node, limits, metrics, server, admin, remote, isTls: tls is { AllowsPlain: false }, time, log, loggers);
+        var api = new EtcdApi(
+            node, limits, metrics, server, admin, remote, isTls: tls is { AllowsPlain: false }, PortListener.GetMaxStreams(limits), time,
+            log, loggers);
         try
         {
             await monitoring.StartAsync(new HttpApplication(api, api.HandleMonitoringAsync), cancellationToken);

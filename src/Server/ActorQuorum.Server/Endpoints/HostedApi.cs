@@ -177,7 +177,9 @@ internal sealed class HostedApi : IDisposable
 
     private EtcdApi Create() => new(
         _services.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server,
-        admin: null, remote: null, isTls: null, TimeProvider.System, _log, _loggers);
+        admin: null, remote: null, isTls: null,
+        _services.GetRequiredService<IOptions<KestrelServerOptions>>().Value.Limits.Http2.MaxStreamsPerConnection,
+        TimeProvider.System, _log, _loggers);
 
     /// <summary>
     /// At shutdown, cancels watches and lock waits, gives the other calls a short time to finish, and then aborts any that remain. Kestrel

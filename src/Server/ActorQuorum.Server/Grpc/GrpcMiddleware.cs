@@ -83,7 +83,7 @@ internal sealed class GrpcMiddleware(
             }
             else
             {
-                stream = node.Streams.TryOpen(call);
+                stream = node.Streams.TryOpen(call) ?? (route.IsKeepAlive ? TryOpenSpare(call) : null);
                 rejection = stream is null ? ErrorTable.TooManyRequests : Status.DefaultSuccess;
             }
 
@@ -161,5 +161,13 @@ internal sealed class GrpcMiddleware(
             ? (StatusCode)number
             : StatusCode.Unknown;
         return code == StatusCode.Unknown && context.RequestAborted.IsCancellationRequested ? StatusCode.Cancelled : code;
+    }
+
+    /// <summary>Opens a keep-alive stream with spare memory, so that watches which have used up the streams' share end no lease.</summary>
+    private MemoryReservation? TryOpenSpare(HttpCall call)
+    {
+        var spare = node.Streams.Spare;
+        if (node.Access.NeedsLogin(call) || !spare.TryReserve(MemoryBudget.StreamBytes)) return null;
+        return call.Memory = new(spare, MemoryBudget.StreamBytes);
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using ActorQuorum.Node;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Listening;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -24,11 +25,13 @@ internal sealed class CallDrain : IDisposable
     private readonly CancellationTokenSource _shutdownBegun = new();
     private readonly CancellationTokenSource _longCallsEnd = new();
     private readonly CancellationToken _longCallsEndToken;
+    private readonly StreamLimitGuard _streams;
     private volatile bool _closesConnections;
     private int _shortCalls;
 
-    public CallDrain()
+    public CallDrain(StreamLimitGuard streams)
     {
+        _streams = streams;
         _longCallsEndToken = _longCallsEnd.Token;
         BegunToken = _shutdownBegun.Token;
     }
@@ -86,7 +89,7 @@ internal sealed class CallDrain : IDisposable
         context.RequestAborted = cancellation.Token;
         try
         {
-            await call();
+            await _streams.RunAsync(context, call);
         }
         finally
         {
@@ -103,7 +106,7 @@ internal sealed class CallDrain : IDisposable
     public async Task RunLongJsonCallAsync(HttpContext context, Func<Task> call)
     {
         using var registration = _longCallsEndToken.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
-        await call();
+        await _streams.RunAsync(context, call);
     }
 
     public void Dispose()

@@ -21,7 +21,8 @@ namespace ActorQuorum.Server.Listening;
 internal sealed class PortListener : IDisposable
 {
     // One connection may open only a quarter (1 / ConnectionsToFill) as many streams as the node allows pending requests, so that a single
-    // client cannot take them all. It may always open MinStreams, because each lock wait occupies a stream.
+    // client cannot take them all. It may always open MinStreams, because each lock wait occupies a stream. See also
+    // StreamLimitGuard.
     private const int MinStreams = 100;
     private const int ConnectionsToFill = 4;
 
@@ -47,7 +48,7 @@ internal sealed class PortListener : IDisposable
 
         // Message sizes are checked per frame instead, so that clients get a gRPC error rather than Kestrel's HTTP error.
         _options.Limits.MaxRequestBodySize = null;
-        _options.Limits.Http2.MaxStreamsPerConnection = Math.Max(MinStreams, limits.PendingRequests / ConnectionsToFill);
+        _options.Limits.Http2.MaxStreamsPerConnection = GetMaxStreams(limits);
         _options.Limits.Http2.InitialConnectionWindowSize = ConnectionWindowBytes;
         _options.Limits.Http2.InitialStreamWindowSize = StreamWindowBytes;
         _options.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
@@ -73,6 +74,9 @@ internal sealed class PortListener : IDisposable
 
     /// <summary>Makes gRPC clients fail over when this member is drained. Null if the port serves no data calls.</summary>
     public GrpcFailover? Failover { get; init; }
+
+    /// <summary>Returns how many concurrent calls an HTTP/2 connection may have.</summary>
+    public static int GetMaxStreams(LimitOptions limits) => Math.Max(MinStreams, limits.PendingRequests / ConnectionsToFill);
 
     /// <summary>Adds an address to listen on. The returned options contain the assigned port once the server has started.</summary>
     public ListenOptions Add((ListenAddress Address, IPEndPoint EndPoint) resolved)
