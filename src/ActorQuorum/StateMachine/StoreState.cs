@@ -22,11 +22,13 @@ internal sealed class StoreState
     private volatile AuthState _auth = AuthState.Initial;
     private volatile AlarmSet _alarms = AlarmSet.None;
     private volatile DeduplicationTables _writes = new();
+    private LockQueueCache _lockQueues;
     private KeyValueView? _view;
 
     public StoreState(StoreLimits limits)
     {
         _limits = limits;
+        _lockQueues = new(Compacted);
         Watches = new(Index.History, Compacted) { Memory = limits.Memory };
     }
 
@@ -126,6 +128,7 @@ internal sealed class StoreState
         Compacted = new();
         Compacted.Raise(restored.Compacted);
         Compacted.RaiseJournals(Index.Journals.Compacted);
+        _lockQueues = new(Compacted);
         SetRevision(restored.Revision);
         UpdateWatchSource();
     }
@@ -139,6 +142,7 @@ internal sealed class StoreState
 
     private KeyValueView CreateView() => new(Index.Freeze(), Revision, Compacted, _limits.MaxResponseBytes, _limits.Memory)
     {
+        LockQueues = _lockQueues,
         Auth = _auth,
         Alarms = _alarms,
         Level = _level,

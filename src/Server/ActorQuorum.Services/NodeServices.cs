@@ -66,6 +66,7 @@ internal sealed class NodeServices : IDisposable
     private readonly ResponseMemory _memory;
     private readonly WatchServiceOptions _watches;
     private readonly SharedBatches _batches;
+    private readonly LockWaiterLimits _lockWaiters;
     private readonly AuditLog _audit;
 
     public NodeServices(IQuorumNode node, LimitOptions limits, ServerOptions server, ServiceHost host)
@@ -97,6 +98,7 @@ internal sealed class NodeServices : IDisposable
             Stopping = host.Stopping,
         };
         _batches = new(_watches, host.Time);
+        _lockWaiters = new(host.Budget, limits);
     }
 
     public StartupGate Startup { get; }
@@ -163,5 +165,5 @@ internal sealed class NodeServices : IDisposable
     }
 
     private LockWaiterCall CreateWaiter(ServerCallContext context) =>
-        new(new(_node) { Caller = Access.GetCaller(context) }, ClientCall.Of(context), _host.LongCallsEnd);
+        new(new(_node) { Caller = Access.GetCaller(context) }, ClientCall.Of(context), _lockWaiters, _host.LongCallsEnd);
 }

@@ -63,6 +63,12 @@ internal struct RangeFields : IWireFields
     /// <summary>Keys created after this revision are omitted; zero for no limit.</summary>
     public long MaxCreateRevision { get; private set; }
 
+    /// <summary>If this is not empty, a query may omit all keys except the waiters of this lock.</summary>
+    public ReadOnlyMemory<byte> LockName { get; private set; }
+
+    /// <summary>Whether a query with a <see cref="LockName"/> may also omit the lock's readers.</summary>
+    public bool OmitsReaders { get; private set; }
+
     public readonly bool HasRevisionBounds =>
         MinModRevision != 0 || MaxModRevision != 0 || MinCreateRevision != 0 || MaxCreateRevision != 0;
 
@@ -80,7 +86,8 @@ internal struct RangeFields : IWireFields
     }
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message) =>
-        _interval.TryReadField(ref reader, message) || TryReadOption(ref reader) || TryReadBound(ref reader);
+        _interval.TryReadField(ref reader, message) || TryReadOption(ref reader) || TryReadBound(ref reader)
+        || TryReadLockFilter(ref reader, message);
 
     // Each case below is a protobuf tag: the field number shifted left by three bits, combined with the wire type.
     private bool TryReadOption(ref WireReader reader)
@@ -132,5 +139,13 @@ internal struct RangeFields : IWireFields
             default:
                 return false;
         }
+    }
+
+    private bool TryReadLockFilter(ref WireReader reader, ReadOnlyMemory<byte> message)
+    {
+        if (reader.Tag == (1001 << 3 | (uint)WireType.Length)) LockName = reader.Bytes(message);
+        else if (reader.Tag == (1002 << 3 | (uint)WireType.Varint)) OmitsReaders = reader.Bool();
+        else return false;
+        return true;
     }
 }

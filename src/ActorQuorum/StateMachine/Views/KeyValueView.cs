@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
@@ -67,6 +68,9 @@ internal sealed class KeyValueView(
     /// The skipped revisions above <see cref="Compacted"/>. Reads at them are rejected like reads at compacted revisions.
     /// </summary>
     public RevisionGaps Gaps { get; init; } = RevisionGaps.None;
+
+    /// <summary>The cache that all views of the same history share.</summary>
+    public LockQueueCache? LockQueues { get; init; }
 
     /// <summary>Executes a read-only request.</summary>
     /// <param name="query">The encoded query.</param>
@@ -171,6 +175,8 @@ internal sealed class KeyValueView(
             return Rejection.Compacted.At(Revision);
         }
 
+        if (LockQueues?.Read(fields, Index) is { } page) return ToResult(page, fields.KeysOnly);
+
         // ReadMeter limits the work that a read may do on a shared thread. Exempt a single-key read, because the request size limit already
         // bounds the size of a value.
         if (fields.Interval.IsSingle && readRevision == IKeyReader.Newest) ReadMeter.RemoveLimit();
@@ -257,6 +263,14 @@ internal sealed class KeyValueView(
     /// </summary>
     private CommandResult ToResult(EncodedResponse response, int copies = 1) =>
         response.IsWritten ? Succeed(response.Bytes) : Rejection.NoMemoryFor(response.SizeBytes, memory.MaxBytes / copies).At(Revision);
+
+    private CommandResult ToResult(WaiterPage page, bool keysOnly)
+    {
+        var waiters = CollectionsMarshal.AsSpan(page.Waiters);
+        return KeyValueResponseEncoder.Range(waiters, keysOnly, page.HasMore, page.Count, responseLimitBytes, memory) is { } response
+            ? ToResult(response) with { Revision = page.Revision }
+            : Rejection.ResponseTooLarge.At(Revision);
+    }
 
     private CommandResult Succeed(ReadOnlyMemory<byte> payload) => new(0, null, Revision, payload);
 }

@@ -16,10 +16,12 @@ internal sealed record JoinedWaiter(LockWaiter Waiter, bool HasOtherValue, long 
     {
         if (response.Succeeded)
         {
-            // etcd 3.7 omits the leases from this keys-only read, even that of the waiter's own key. The keys of other waiters would then
-            // look like data and not block this waiter, so the position needs a read of its own.
+            // The position needs a read of its own if the response has only a part of the queue. It also does on etcd 3.7, which omits
+            // the leases from this keys-only read, so that the keys of other waiters would look like data and not block this waiter.
             var queue = response.Responses[1].ResponseRange;
-            var position = queue.Kvs is [_] or [{ Lease: not 0 }, ..] ? QueuePosition.Read(name, sharing, queue, revision) : null;
+            List<KeyValue> newestFirst = [.. queue.Kvs.OrderByDescending(other => other.CreateRevision)];
+            var showsPosition = !queue.More && newestFirst is [_] or [{ Lease: not 0 }, ..];
+            var position = showsPosition ? QueuePosition.Read(name, sharing, newestFirst, revision) : null;
             return new(new(name, key, revision) { Sharing = sharing }, false, revision, position);
         }
 

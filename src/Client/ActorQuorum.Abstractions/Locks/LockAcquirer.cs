@@ -12,8 +12,8 @@ namespace ActorQuorum.Locks;
 /// <list type="number">
 /// <item>Create a unique key in the lock queue, attached to the lease of the current <see cref="LockSession"/>.</item>
 /// <item>Unless the lock is granted immediately, wait in the <see cref="LockQueue"/>.</item>
-/// <item>On a timeout, leave the queue, unless the waiter has reached its head in the meantime.</item>
-/// <item>If the key or the lease is lost while waiting, start again with a new key.</item>
+/// <item>On a timeout, leave the queue, unless the waiter has become a holder in the meantime.</item>
+/// <item>If the key or the lease is lost while waiting, or if the cluster is too busy for the join, start again with a new key.</item>
 /// </list>
 /// </remarks>
 internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLockOptions options, Func<Task<LockSession>> getSession)
@@ -45,25 +45,40 @@ internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLoc
         // Timers are limited to 49 days, so treat a longer wait as infinite.
         if (wait.TotalMilliseconds >= uint.MaxValue - 1) wait = Timeout.InfiniteTimeSpan;
         var start = options.Time.GetTimestamp();
+        Backoff? retries = null;
         for (var attempt = 1; ; attempt++)
         {
+            var hasLease = false;
             try
             {
+                await getSession().WaitAsync(cancellationToken).AnyContext();
+                hasLease = true;
                 return await AttemptAsync(name, nameBytes, sharing, wait, start, cancellationToken).AnyContext();
             }
-            catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts && HasTime())
+            catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts && HasTime(s_minRetryWindow))
             {
                 // The request may or may not have created the waiter's key, typically because the leader changed. Retrying with a new key
                 // is safe, because the session deletes the old one.
             }
+            catch (QuorumException e) when (IsBusy(e.Error, hasLease) && HasTime(minWindow: TimeSpan.Zero))
+            {
+                await Task.Delay((retries ??= Backoff.Patient()).Next(), options.Time, cancellationToken).AnyContext();
+            }
         }
 
-        bool HasTime()
+        bool HasTime(TimeSpan minWindow)
         {
             var elapsed = options.Time.GetElapsedTime(start);
-            return wait == Timeout.InfiniteTimeSpan || elapsed < wait || elapsed < s_minRetryWindow;
+            return wait == Timeout.InfiniteTimeSpan || elapsed < wait || elapsed < minWindow;
         }
     }
+
+    /// <summary>
+    /// Whether an error means that the cluster is busy rather than down. That includes a timeout if the cluster has recently granted or
+    /// renewed the lease. During an outage the lease is lost, and the failed grant of the next one ends the retries.
+    /// </summary>
+    private static bool IsBusy(QuorumError error, bool hasLease) =>
+        error == QuorumError.Overloaded || (hasLease && error is QuorumError.TimedOut or QuorumError.OutcomeUnknown);
 
     private async Task<QuorumLock?> AttemptAsync(
         string name, ByteString nameBytes, LockSharing sharing, TimeSpan wait, long start, CancellationToken cancellationToken)
@@ -78,8 +93,13 @@ internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLoc
             // a suffix, because they share one lease.
             var uniqueSuffix = options.CliOverrides is not null && number == 1 ? "" : LockWaiterKey.CreateSuffix(number, sharing);
             var key = LockWaiter.CreateKey(nameBytes, session.Lease.Id, uniqueSuffix);
-            if (!session.TryAdd(key)) continue;
-            var joined = await JoinAsync(session, nameBytes, key, sharing, wait, cancellationToken).AnyContext();
+            JoinedWaiter? joined;
+            using (await queue.Limiter.EnterAsync(bypass: session.Lease.Lost, cancellationToken).AnyContext())
+            {
+                if (!session.TryAdd(key)) continue;
+                joined = await JoinAsync(session, nameBytes, key, sharing, wait, cancellationToken).AnyContext();
+                if (joined is { Position: null }) joined = await ReadPositionAsync(session, joined, cancellationToken).AnyContext();
+            }
 
             // No key was created. If the lease is still valid, this was a try-lock that found no free slot. Otherwise the lease was lost,
             // so retry with a new session.
@@ -90,7 +110,6 @@ internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLoc
                 continue;
             }
 
-            if (joined.Position is null) joined = await ReadPositionAsync(session, joined, cancellationToken).AnyContext();
             var isAdmitted = joined.Position?.Admits(sharing) == true;
             var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - options.Time.GetElapsedTime(start);
 
@@ -98,7 +117,7 @@ internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLoc
             var result = isAdmitted ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
                 ? await WaitAsync(session, joined, remaining, cancellationToken).AnyContext()
                 : WaitResult.TimedOut;
-            if (result == WaitResult.TimedOut && await LeaveUnlessFirstAsync(session, joined.Waiter, cancellationToken).AnyContext())
+            if (result == WaitResult.TimedOut && await LeaveUnlessAdmittedAsync(session, joined.Waiter, cancellationToken).AnyContext())
                 return null;
             if (result != WaitResult.Lost && session.Lease.IsValid) return new(session, name, key, joined.Waiter.CreateRevision);
             await WaitBrieflyAsync(session.DiscardAsync(key, isCreated: true), cancellationToken).AnyContext();
@@ -109,9 +128,9 @@ internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLoc
     /// Leaves the queue after a timeout, or returns false if the waiter has become the holder in the meantime. Without this check, many
     /// short waits could each time out behind a waiter that is already leaving, so that nobody would acquire the lock.
     /// </summary>
-    private async Task<bool> LeaveUnlessFirstAsync(LockSession session, LockWaiter waiter, CancellationToken cancellationToken)
+    private async Task<bool> LeaveUnlessAdmittedAsync(LockSession session, LockWaiter waiter, CancellationToken cancellationToken)
     {
-        var leaving = session.LeaveUnlessFirstAsync(waiter);
+        var leaving = session.LeaveUnlessAdmittedAsync(queue, waiter);
         var isHolder = false;
         try
         {

@@ -12,18 +12,22 @@ namespace ActorQuorum.Locks;
 /// <remarks>
 /// <list type="number">
 /// <item>A waiter joins by creating a leased key under NAME/. Keys are ordered by their create revision.</item>
-/// <item>The same transaction reads the older keys. If they leave a slot free, the waiter holds the lock.</item>
+/// <item>The same transaction reads the older keys, or a separate query reads the nearest ones if the range has many. If they leave a slot
+/// free, the waiter holds the lock.</item>
 /// <item>Otherwise the waiter follows the queue's <see cref="LockQueueWatch"/>, and holds the lock once enough of those keys are deleted.
 /// That needs no further read, because a new key can only join behind it. A handover therefore takes one commit: the release.</item>
 /// </list>
 /// To avoid a thundering herd, a node defers a release for all but the next holder (<see cref="LockWatchRange"/>). A waiter far back
-/// in the queue of an exclusive lock also first watches only its own key and one key ahead of it. When either is deleted, it reads its
+/// in the queue also first watches only its own key and, for each slot, one key ahead of it. When any of them is deleted, it reads its
 /// position again, and is then usually near enough to the head for step 3.
 /// </remarks>
 internal sealed class LockQueue(QuorumStore store) : IDisposable
 {
     private readonly LockQueueScanner _scanner = new(store);
     private readonly LockQueueWatches _watches = new(store);
+
+    /// <summary>Limits the reads of <see cref="WaitAsync"/>. The caller of <see cref="JoinAsync"/> takes a permit itself.</summary>
+    public RequestLimiter Limiter { get; init; } = new();
 
     /// <summary>
     /// Adds a waiter, or returns the existing waiter with this key. If the call is cancelled, the waiter may still be added.
@@ -61,7 +65,7 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
     {
         var (response, revision) = await store.ReadKeysWithLeasesAsync(waiter.QueryPosition(), cancellationToken).AnyContext();
         if (!waiter.IsFirstKeyOf(response)) return null;
-        return QueuePosition.Read(waiter.Name, waiter.Sharing, response, revision)
+        return QueuePosition.Read(waiter.Name, waiter.Sharing, response.Kvs, revision)
             ?? await _scanner.ScanPositionAsync(waiter, cancellationToken).AnyContext();
     }
 
@@ -76,14 +80,20 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
         var watchesQueue = true;
         for (var position = joined.Position; ; position = null)
         {
-            position ??= await ReadPositionAsync(waiter, cancellationToken).AnyContext();
+            if (position is null)
+            {
+                using var permit = await Limiter.EnterAsync(bypass: default, cancellationToken).AnyContext();
+                position = await ReadPositionAsync(waiter, cancellationToken).AnyContext();
+            }
+
             if (position is null) return null;
             if (position.Admits(waiter.Sharing)) return position.Revision;
             try
             {
                 if (!position.IsComplete || !watchesQueue)
                 {
-                    await WaitForEitherDeleteAsync(position.Blockers[0], waiter.Key, position.Revision, cancellationToken).AnyContext();
+                    var blockers = position.Blockers.Take(waiter.Sharing.MaxHolders);
+                    await WaitForAnyDeleteAsync([.. blockers, waiter.Key], position.Revision, cancellationToken).AnyContext();
                     continue;
                 }
 
@@ -100,6 +110,24 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
         }
     }
 
+    /// <summary>Deletes a waiter's key, or returns false and keeps the key if the waiter holds the lock.</summary>
+    /// <remarks>
+    /// The delete depends on a blocker, because the blockers may be leaving at the same time. In that case the position is read again.
+    /// </remarks>
+    public async Task<bool> LeaveUnlessAdmittedAsync(LockWaiter waiter)
+    {
+        while (await ReadPositionAsync(waiter, CancellationToken.None).AnyContext() is { } position)
+        {
+            if (position.Admits(waiter.Sharing)) return false;
+            var (response, _) = await store.CommitAsync(waiter.LeaveIfBlockedBy(position.Blockers[0]), CancellationToken.None).AnyContext();
+            if (response.Succeeded) return true;
+        }
+
+        // The key is no longer a waiter's, but it still exists if another client has overwritten it.
+        await store.DeleteAsync(waiter.Key.Memory, CancellationToken.None).AnyContext();
+        return true;
+    }
+
     /// <summary>Closes the watches that were kept for the next wait.</summary>
     public void Dispose() => _watches.Dispose();
 
@@ -107,16 +135,14 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
     {
         using (watches.Source) await watches.Source.SignalAsync().AnyContext();
 
-        // Observe the error of the watch that did not end first.
+        // Observe the errors of the watches that did not end first.
         await Task.WhenAll(watches.Tasks).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task WaitForEitherDeleteAsync(
-        ByteString firstKey, ByteString secondKey, long afterRevision, CancellationToken cancellationToken)
+    private async Task WaitForAnyDeleteAsync(ByteString[] keys, long afterRevision, CancellationToken cancellationToken)
     {
         var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task[] watches =
-            [WaitForDeleteAsync(firstKey, afterRevision, stop.Token), WaitForDeleteAsync(secondKey, afterRevision, stop.Token)];
+        Task[] watches = [.. keys.Select(key => WaitForDeleteAsync(key, afterRevision, stop.Token))];
         var completed = await Task.WhenAny(watches).AnyContext();
 
         // Closing the watches takes time, so it happens in the background, where it does not delay the waiter.

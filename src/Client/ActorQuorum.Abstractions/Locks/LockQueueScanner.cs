@@ -29,10 +29,19 @@ internal sealed class LockQueueScanner(QuorumStore store)
     {
         while (true)
         {
-            var (found, revision) = await store.RangeAsync(LockWaiter.First(name), cancellationToken).AnyContext();
+            var request = LockWaiter.First(name);
+            var (found, revision) = await store.RangeAsync(request, cancellationToken).AnyContext();
+            if (found is { Kvs.Count: 0, Count: > 0 })
+            {
+                // The node has omitted the unrelated keys, and there is no waiter.
+                request.LockName = ByteString.Empty;
+                (found, revision) = await store.RangeAsync(request, cancellationToken).AnyContext();
+            }
+
             var oldest = found.Kvs.FirstOrDefault();
             if (oldest is null || LockWaiterKey.Matches(name, oldest)) return (oldest, null, revision);
-            var first = await ScanForOldestAsync(name, cancellationToken).AnyContext();
+            var (waiters, _, _) = await ListBlockersAsync(name, LockSharing.Exclusive, cancellationToken).AnyContext();
+            var first = waiters.MinBy(waiter => waiter.CreateRevision);
             if (first is null) return (null, oldest, revision);
 
             // The oldest waiter found joined after the first read. The pages of the scan are read at different revisions, so it may have
@@ -46,54 +55,41 @@ internal sealed class LockQueueScanner(QuorumStore store)
     /// <summary>Finds a waiter's position by reading the whole queue. Returns null if the waiter's key was deleted.</summary>
     public async Task<QueuePosition?> ScanPositionAsync(LockWaiter waiter, CancellationToken cancellationToken)
     {
-        List<KeyValue> blockers = [];
-        var revision = await VisitAsync(waiter.Name, waiter.CreateRevision - 1, AddIfBlocking, cancellationToken).AnyContext();
+        var (blockers, revision, _) = await ListBlockersAsync(waiter.Name, waiter.Sharing, cancellationToken).AnyContext();
+        blockers.RemoveAll(key => key.CreateRevision >= waiter.CreateRevision);
         if (waiter.Sharing == LockSharing.Exclusive && blockers.MaxBy(key => key.CreateRevision) is { } predecessor)
             return QueuePosition.Behind(predecessor, revision);
 
         // The pages were read at different revisions, so a blocker may be missing because it was deleted after the waiter's own key.
         var (own, _) = await store.ReadKeysWithLeasesAsync(new() { Key = waiter.Key }, cancellationToken).AnyContext();
         return waiter.IsFirstKeyOf(own) ? new(revision, [.. blockers.Select(key => key.Key)], IsComplete: true) : null;
-
-        void AddIfBlocking(KeyValue key)
-        {
-            if (waiter.Sharing.IsBlockedBy(key.Key)) blockers.Add(key);
-        }
     }
 
     /// <summary>
-    /// Visits the waiters that joined at or before a past revision, and returns the revision of the first page. The pages need not be read
-    /// at one revision, because that set of waiters can only shrink.
+    /// Lists the waiters that would block a new one. The pages need not be read at one revision, because the set of waiters that had joined
+    /// before the first page can only shrink.
     /// </summary>
-    public async Task<long> VisitAsync(ByteString name, long revision, Action<KeyValue> visit, CancellationToken cancellationToken)
+    /// <returns>The waiters; the revision of the first page; and the number of all keys in the queue's range, including data.</returns>
+    public async Task<(List<KeyValue> Blockers, long Revision, long KeyCount)> ListBlockersAsync(
+        ByteString name, LockSharing sharing, CancellationToken cancellationToken)
     {
         var keys = GetKeys(name);
         var request = new RangeRequest
         {
             Key = ByteString.CopyFrom(keys.Start.Span), RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span), Limit = PageKeys,
+            LockName = name, OmitsReaders = sharing.IsReader,
         };
-        long? firstRevision = null;
+        List<KeyValue> blockers = [];
+        (long Revision, long KeyCount)? firstPage = null;
         await foreach (var page in s_pager.ReadAsync(request, ReadAsync).AnyContext())
-            foreach (var key in page.Kvs.Where(key => key.CreateRevision <= revision && LockWaiterKey.Matches(name, key))) visit(key);
-        return firstRevision!.Value;
+            blockers.AddRange(page.Kvs.Where(key => LockWaiterKey.Matches(name, key) && sharing.IsBlockedBy(key.Key)));
+        return (blockers, firstPage!.Value.Revision, firstPage.Value.KeyCount);
 
         async Task<RangeResponse?> ReadAsync(RangeRequest next)
         {
             var (page, readAt) = await store.ReadKeysWithLeasesAsync(next, cancellationToken).AnyContext();
-            firstRevision ??= readAt;
+            firstPage ??= (readAt, page.Count);
             return page;
-        }
-    }
-
-    private async Task<KeyValue?> ScanForOldestAsync(ByteString name, CancellationToken cancellationToken)
-    {
-        KeyValue? oldest = null;
-        await VisitAsync(name, long.MaxValue, KeepIfOlder, cancellationToken).AnyContext();
-        return oldest;
-
-        void KeepIfOlder(KeyValue key)
-        {
-            if (oldest is null || key.CreateRevision < oldest.CreateRevision) oldest = key;
         }
     }
 

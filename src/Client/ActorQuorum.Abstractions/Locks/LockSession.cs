@@ -20,6 +20,9 @@ internal sealed class LockSession : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly HashSet<ByteString> _keys = [];
     private readonly HeldKeyMonitor _heldKeys;
+
+    /// <summary>Limits the waiters that leave at once. The release of a held lock does not wait for them.</summary>
+    private readonly RequestLimiter _leaving = new();
     private readonly CancellationTokenSource _stop = new();
     private Task _cleanupTask = Task.CompletedTask;
     private bool _isClosed;
@@ -98,6 +101,7 @@ internal sealed class LockSession : IAsyncDisposable
     /// <param name="isCreated">Whether the key is known to have been created. If not, a delayed request may still create it.</param>
     public async Task DiscardAsync(ByteString key, bool isCreated)
     {
+        using var permit = await _leaving.EnterAsync(bypass: Lease.Lost, CancellationToken.None).AnyContext();
         if (!Lease.IsValid) return;
         try
         {
@@ -109,15 +113,15 @@ internal sealed class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Deletes a waiter's key, without throwing, unless it is the oldest key in the queue.</summary>
-    /// <returns>False if the waiter is first and therefore keeps its key.</returns>
-    public async Task<bool> LeaveUnlessFirstAsync(LockWaiter waiter)
+    /// <summary>Deletes a waiter's key, without throwing, unless the waiter holds the lock.</summary>
+    /// <returns>False if the waiter holds the lock and therefore keeps its key.</returns>
+    public async Task<bool> LeaveUnlessAdmittedAsync(LockQueue queue, LockWaiter waiter)
     {
+        using var permit = await _leaving.EnterAsync(bypass: Lease.Lost, CancellationToken.None).AnyContext();
         if (!Lease.IsValid) return true;
         try
         {
-            var (response, _) = await _store.CommitAsync(waiter.LeaveUnlessFirst(Lease.Id), CancellationToken.None).AnyContext();
-            if (response.Succeeded) return false;
+            if (!await queue.LeaveUnlessAdmittedAsync(waiter).AnyContext()) return false;
             Remove(waiter.Key);
         }
         catch (QuorumException)

@@ -35,25 +35,31 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
 
     public static KeyInterval AllKeys(ByteString name) => new(Concat(name, Separator), Concat(name, Separator + 1));
 
-    /// <summary>Builds a transaction that adds a waiter and reads its position in the queue. An existing key is left unchanged.</summary>
+    /// <summary>Builds a transaction that adds a waiter and reads the queue, if it is short. An existing key is left unchanged.</summary>
     /// <remarks>
-    /// If <paramref name="isPatient"/> is true, the caller wants an exclusive lock and will wait long for it, so the leader may delay the
-    /// transaction while the lock is taken. The serializable flag carries that hint, because it has no other effect in a write.
+    /// <para>Every member executes the read, so it is in key order and stops at its limit. A sorted read would scan the whole queue.</para>
+    /// <para>If <paramref name="isPatient"/> is true, the caller wants an exclusive lock and will wait long for it, so the leader may delay
+    /// the transaction while the lock is taken. The serializable flag carries that hint, because it has no other effect in a write.</para>
     /// </remarks>
-    public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value, bool isPatient) => new()
+    public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value, bool isPatient)
     {
-        Compare = { StoreCondition.CreatedAt(key, 0) },
-        Success = { Put(key, lease, value), new RequestOp { RequestRange = NewestKeys(name, isSerializable: isPatient) } },
-        Failure = { new RequestOp { RequestRange = new() { Key = key } } },
-    };
+        var queue = SelectQueue(name);
+        queue.Serializable = isPatient;
+        return new()
+        {
+            Compare = { StoreCondition.CreatedAt(key, 0) },
+            Success = { Put(key, lease, value), new RequestOp { RequestRange = queue } },
+            Failure = { new RequestOp { RequestRange = new() { Key = key } } },
+        };
+    }
 
     /// <summary>
-    /// Like <see cref="Join"/> for a new key, but the transaction fails if any key under the name was created after
-    /// <paramref name="revision"/>. On failure it reads the newest keys.
+    /// Like <see cref="Join"/> for a new key, but the transaction fails if any key in the queue's range was created after
+    /// <paramref name="revision"/>. On failure it reads the newest keys. It scans that whole range.
     /// </summary>
     public static TxnRequest JoinIfNoneNewer(ByteString name, ByteString key, long lease, ByteString value, long revision)
     {
-        var newest = NewestKeys(name);
+        var newest = SelectNewest(name);
         var allAreOlder = StoreCondition.CreatedAt(newest.Key, revision + 1);
         allAreOlder.RangeEnd = newest.RangeEnd;
         allAreOlder.Result = Compare.Types.CompareResult.Less;
@@ -88,28 +94,30 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
         },
     };
 
-    /// <summary>Selects the key that was created first.</summary>
-    public static RangeRequest First(ByteString name) => Select(name, RangeRequest.Types.SortOrder.Ascend, limit: 1);
-
-    /// <summary>Builds a transaction that succeeds if this waiter is the holder, and deletes its key otherwise.</summary>
-    public TxnRequest LeaveUnlessFirst(long lease)
+    /// <summary>Selects the key that was created first. Among many keys, a node selects the first waiter instead.</summary>
+    public static RangeRequest First(ByteString name)
     {
-        var all = First(Name);
-        var noneIsOlder = StoreCondition.CreatedAt(all.Key, CreateRevision - 1);
-        noneIsOlder.RangeEnd = all.RangeEnd;
-        noneIsOlder.Result = Compare.Types.CompareResult.Greater;
-        return new()
-        {
-            Compare = { StoreCondition.CreatedAt(Key, CreateRevision), StoreCondition.HasLease(Key, lease), noneIsOlder },
-            Failure = { new RequestOp { RequestDeleteRange = new() { Key = Key } } },
-        };
+        var request = Select(AllKeys(name), limit: 1);
+        request.SortTarget = RangeRequest.Types.SortTarget.Create;
+        request.SortOrder = RangeRequest.Types.SortOrder.Ascend;
+        request.LockName = name;
+        return request;
+    }
+
+    /// <summary>Builds a transaction that deletes this waiter's key, and fails instead if a blocker's key has been deleted.</summary>
+    public TxnRequest LeaveIfBlockedBy(ByteString blocker)
+    {
+        var exists = StoreCondition.CreatedAt(blocker, 0);
+        exists.Result = Compare.Types.CompareResult.Greater;
+        return new() { Compare = { exists }, Success = { new RequestOp { RequestDeleteRange = new() { Key = Key } } } };
     }
 
     /// <summary>Selects this waiter's key and the keys created before it, newest first. Some may be data rather than waiters.</summary>
     public RangeRequest QueryPosition()
     {
-        var request = NewestKeys(Name);
+        var request = SelectNewest(Name);
         request.MaxCreateRevision = CreateRevision;
+        request.LockName = Name;
         return request;
     }
 
@@ -119,26 +127,23 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
 
     private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];
 
-    private static RangeRequest NewestKeys(ByteString name, bool isSerializable = false)
+    private static RangeRequest SelectQueue(ByteString name)
     {
-        var request = Select(name, RangeRequest.Types.SortOrder.Descend, QueuePosition.MaxKeys);
+        var request = Select(LockQueueScanner.GetKeys(name), QueuePosition.MaxKeys);
         request.KeysOnly = true;
-        request.Serializable = isSerializable;
         return request;
     }
 
-    private static RangeRequest Select(ByteString name, RangeRequest.Types.SortOrder order, long limit)
+    private static RangeRequest SelectNewest(ByteString name)
     {
-        var keys = AllKeys(name);
-        return new()
-        {
-            Key = ByteString.CopyFrom(keys.Start.Span),
-            RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span),
-            SortTarget = RangeRequest.Types.SortTarget.Create,
-            SortOrder = order,
-            Limit = limit,
-        };
+        var request = SelectQueue(name);
+        request.SortTarget = RangeRequest.Types.SortTarget.Create;
+        request.SortOrder = RangeRequest.Types.SortOrder.Descend;
+        return request;
     }
+
+    private static RangeRequest Select(KeyInterval keys, long limit) =>
+        new() { Key = ByteString.CopyFrom(keys.Start.Span), RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span), Limit = limit };
 
     private static RequestOp Put(ByteString key, long lease, ByteString value) =>
         new() { RequestPut = new() { Key = key, Value = value, Lease = lease } };

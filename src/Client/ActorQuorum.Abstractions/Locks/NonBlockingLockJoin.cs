@@ -8,11 +8,13 @@ namespace ActorQuorum.Locks;
 /// <remarks>
 /// If every caller joined and then left on failure, the keys of the failed callers would block each other, and under contention nobody
 /// would acquire a free lock. This class therefore counts the free slots first, and claims the last slot with a transaction that fails if
-/// another waiter has joined since.
+/// another waiter has joined since. That transaction scans the queue's range, so it is not used if the range has much application data.
+/// All callers that have seen the free slot then join, and all but the first leave again.
 /// </remarks>
 internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
 {
     private const int MaxAttempts = 8;
+    private const int MaxScannedDataKeys = 256;
 
     private readonly LockQueueScanner _scanner = new(store);
 
@@ -24,9 +26,9 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            var (freeSlots, revision) = await CountFreeSlotsAsync(name, sharing, cancellationToken).AnyContext();
+            var (freeSlots, revision, hasMuchData) = await CountFreeSlotsAsync(name, sharing, cancellationToken).AnyContext();
             if (freeSlots <= 0) return null;
-            if (freeSlots > 1 || sharing.IsReader) break;
+            if (freeSlots > 1 || sharing.IsReader || hasMuchData) break;
 
             // Several callers may have seen the last free slot, but only one of them may join.
             var request = LockWaiter.JoinIfNoneNewer(name, key, lease, value, revision);
@@ -43,17 +45,18 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
         return await queue.JoinAsync(name, key, lease, value, sharing, isPatient: false, cancellationToken).AnyContext();
     }
 
-    private async Task<(int Slots, long Revision)> CountFreeSlotsAsync(ByteString name, LockSharing sharing, CancellationToken token)
+    private async Task<(int Slots, long Revision, bool HasMuchData)> CountFreeSlotsAsync(
+        ByteString name, LockSharing sharing, CancellationToken token)
     {
         if (sharing == LockSharing.Exclusive)
         {
             var (oldest, readAt) = await store.ReadKeysWithLeasesAsync(LockWaiter.First(name), token).AnyContext();
-            if (oldest.Kvs.Count == 0) return (1, readAt);
-            if (LockWaiterKey.Matches(name, oldest.Kvs[0])) return (0, readAt);
+            if (oldest.Kvs.Count == 0) return (1, readAt, oldest.Count > MaxScannedDataKeys);
+            if (LockWaiterKey.Matches(name, oldest.Kvs[0])) return (0, readAt, false);
         }
 
-        List<ByteString> others = [];
-        var revision = await _scanner.VisitAsync(name, long.MaxValue, other => others.Add(other.Key), token).AnyContext();
-        return (sharing.CountFreeSlots(others.FindAll(sharing.IsBlockedBy)), revision);
+        var (blockers, revision, keyCount) = await _scanner.ListBlockersAsync(name, sharing, token).AnyContext();
+        var slots = sharing.CountFreeSlots(blockers.ConvertAll(blocker => blocker.Key));
+        return (slots, revision, keyCount - blockers.Count > MaxScannedDataKeys);
     }
 }

@@ -46,7 +46,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
 
     internal TimeSpan TimeToLive => _options.TimeToLive;
 
-    /// <summary>Acquires a lock, waiting until it is free.</summary>
+    /// <summary>Acquires a lock, waiting until it is free. The call also waits while the cluster is overloaded.</summary>
     /// <param name="name">The name of the lock.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The lock. Dispose it to release it.</returns>

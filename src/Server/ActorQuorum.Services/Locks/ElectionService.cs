@@ -28,6 +28,7 @@ internal sealed class ElectionService(
     public override async Task<CampaignResponse> Campaign(CampaignRequest request, ServerCallContext context)
     {
         var (call, token) = (createCall(context), context.CancellationToken);
+        using var reservation = call.ReserveMemory();
         var lease = await call.GetLeaseAsync(request.Lease, token);
         var joined = await call.JoinAsync(request.Name, lease, request.Value, token);
         var leader = new LeaderKey

@@ -18,6 +18,7 @@ internal sealed class LockService(IQuorumNode node, Func<ServerCallContext, Lock
     public override async Task<LockResponse> Lock(LockRequest request, ServerCallContext context)
     {
         var (call, token) = (createCall(context), context.CancellationToken);
+        using var reservation = call.ReserveMemory();
         var lease = await call.GetLeaseAsync(request.Lease, token);
         var joined = await call.JoinAsync(request.Name, lease, ByteString.Empty, token);
         var revision = await call.WaitAsync(joined, s_expired, token);

@@ -1,4 +1,6 @@
 using ActorQuorum.Locks;
+using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Stores;
@@ -12,7 +14,7 @@ namespace ActorQuorum.Server.Locks;
 /// permissions. As in etcd, each waiter creates a key under the lock's name, attached to its lease, and the waiter with the oldest key
 /// holds the lock.
 /// </summary>
-internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, CancellationToken longCallsEnd)
+internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, LockWaiterLimits limits, CancellationToken longCallsEnd)
 {
     // The TTL of the lease that is granted if the request specifies none. As in etcd, that lease is never renewed.
     private static readonly TimeSpan s_defaultLease = TimeSpan.FromSeconds(60);
@@ -23,11 +25,15 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
 
     public QuorumStore Store => store;
 
+    /// <inheritdoc cref="LockWaiterLimits.ReserveMemory"/>
+    public MemoryReservation ReserveMemory() => limits.ReserveMemory();
+
     /// <summary>Returns the request's lease, or grants a new one if the request has none.</summary>
     public async Task<long> GetLeaseAsync(long lease, CancellationToken cancellationToken)
     {
         _hasGrantedLease = lease == 0;
-        return _hasGrantedLease ? await store.Leases.GrantAsync(s_defaultLease, cancellationToken: cancellationToken) : lease;
+        if (!_hasGrantedLease) return lease;
+        return await SendAsync(() => store.Leases.GrantAsync(s_defaultLease, cancellationToken: cancellationToken), cancellationToken);
     }
 
     /// <summary>Adds the client to the queue of waiters. Joining again with the same lease reuses the existing key.</summary>
@@ -35,7 +41,8 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
     {
         using var queue = new LockQueue(store);
         var key = LockWaiter.CreateKey(name, lease);
-        return await queue.JoinAsync(name, key, lease, value, LockSharing.Exclusive, isPatient: false, cancellationToken);
+        return await SendAsync(
+            () => queue.JoinAsync(name, key, lease, value, LockSharing.Exclusive, isPatient: false, cancellationToken), cancellationToken);
     }
 
     /// <summary>
@@ -46,15 +53,17 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
     /// <returns>The revision at which the client was found to be first.</returns>
     public async Task<long> WaitAsync(JoinedWaiter joined, Status expired, CancellationToken cancellationToken)
     {
-        using var queue = new LockQueue(store);
+        using var queue = new LockQueue(store) { Limiter = limits.Requests };
         try
         {
             if (joined.Position?.Admits(LockSharing.Exclusive) == true) return joined.Position.Revision;
-            if (await queue.WaitAsync(joined, cancellationToken) is null) throw expired.ToException();
+            if (await RetryWhileBusyAsync(() => queue.WaitAsync(joined, cancellationToken), cancellationToken) is null)
+                throw expired.ToException();
 
             // A lagging member learns of the release late, when the lease may have expired or the user may have lost the permission.
             // Unlike a .NET lock, this call does not renew the lease, so only a linearizable read can tell.
-            return (await queue.ReadPositionAsync(joined.Waiter, cancellationToken))?.Revision ?? throw expired.ToException();
+            var position = await RetryWhileBusyAsync(() => queue.ReadPositionAsync(joined.Waiter, cancellationToken), cancellationToken);
+            return position?.Revision ?? throw expired.ToException();
         }
         catch when (_hasGrantedLease || !(longCallsEnd.IsCancellationRequested || call.IsCanceledByDrain))
         {
@@ -63,13 +72,39 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
         }
     }
 
+    /// <summary>Retries while the cluster is overloaded, because a caller that waits for a lock also waits for that.</summary>
+    private static async Task<T> RetryWhileBusyAsync<T>(Func<Task<T>> request, CancellationToken cancellationToken)
+    {
+        for (Backoff? retries = null; ;)
+        {
+            try
+            {
+                return await request();
+            }
+            catch (QuorumException e) when (e.Error == QuorumError.Overloaded)
+            {
+                retries ??= Backoff.Patient();
+                await Task.Delay(retries.Next(), Scheduler.Time, cancellationToken);
+            }
+        }
+    }
+
+    /// <summary>Sends a request when the node's waiters have few enough in flight.</summary>
+    private async Task<T> SendAsync<T>(Func<Task<T>> request, CancellationToken cancellationToken)
+    {
+        using var permit = await limits.Requests.EnterAsync(bypass: default, cancellationToken);
+        return await RetryWhileBusyAsync(request, cancellationToken);
+    }
+
     /// <summary>Deletes the key even if the call was cancelled. If this fails, the key is deleted when the lease expires.</summary>
     private async Task LeaveAsync(LockWaiter waiter)
     {
+        using var permit = await limits.Requests.EnterAsync(bypass: longCallsEnd, CancellationToken.None);
         using var timeout = new CancellationTokenSource(s_leaveTimeout);
         try
         {
-            await store.CommitAsync(LockWaiter.Leave(waiter.Key, waiter.CreateRevision), timeout.Token);
+            var leave = LockWaiter.Leave(waiter.Key, waiter.CreateRevision);
+            await RetryWhileBusyAsync(() => store.CommitAsync(leave, timeout.Token), timeout.Token);
         }
         catch (Exception e) when (e is QuorumException or OperationCanceledException)
         {

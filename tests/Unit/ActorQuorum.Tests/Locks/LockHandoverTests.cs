@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
+using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Locks;
 using ActorQuorum.Stores;
@@ -204,7 +205,7 @@ public sealed class LockHandoverTests : SimulatedLockTests
     {
         var rival = await AddRivalAsync();
         Gateway.BeforeWatchAsync = _ => PassAsync(1);
-        var call = new LockWaiterCall(new(Gateway), call: null!, CancellationToken.None);
+        var call = new LockWaiterCall(new(Gateway), call: null!, new(MemoryBudget.Unlimited, new()), CancellationToken.None);
         var lease = await call.GetLeaseAsync(0, default);
         var joined = await call.JoinAsync(ByteString.CopyFromUtf8(Name), lease, ByteString.Empty, default);
         var request = call.WaitAsync(joined, new(StatusCode.Unknown, "expired"), default);

@@ -29,7 +29,7 @@ public sealed class LockRequestEndTests : SimulatedLockTests
         // With this many other keys, the join does not reveal the waiter's position.
         for (var i = 0; i < QueuePosition.MaxKeys; i++) await Store.PutAsync($"{Name}/data{i}", "");
         Fail(CommandKind.Range, QuorumError.TimedOut);
-        (await GetErrorAsync(Locks.AcquireReadAsync(Name))).ShouldBe(QuorumError.TimedOut);
+        (await GetErrorAsync(Locks.TryAcquireReadAsync(Name, TimeSpan.FromSeconds(0.01)))).ShouldBe(QuorumError.TimedOut);
     });
 
     [Theory, AllCombinations]
