@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using ActorQuorum.Node;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Listening;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;

@@ -1,9 +1,8 @@
 using ActorQuorum.Platform;
-using ActorQuorum.Server.Http;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Server.Listening;
+namespace ActorQuorum.Server.Http;
 
 /// <summary>
 /// Keeps long calls, such as watch streams and lock waits, from blocking an HTTP/2 connection. At the connection's stream limit, a client
