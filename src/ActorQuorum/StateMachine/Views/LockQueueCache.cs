@@ -50,7 +50,7 @@ internal sealed class LockQueueCache(CompactedRevision compacted)
         var found = waiters.List(range).Take((int)range.Limit + 1).ToList();
         var hasMore = found.Count > range.Limit;
         if (hasMore) found.RemoveAt(found.Count - 1);
-        if (!range.KeysOnly) found = found.ConvertAll(waiter => FindLive(index, waiter.Key)!);
+        for (var i = 0; !range.KeysOnly && i < found.Count; i++) found[i] = FindLive(index, found[i].Key)!;
         return new(found, hasMore, count, waiters.Revision);
     }
 

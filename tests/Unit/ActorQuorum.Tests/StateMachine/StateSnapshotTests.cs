@@ -180,10 +180,13 @@ public sealed class StateSnapshotTests
     {
         var whole = StateStream.Of(CreateStore(300)).Bytes;
         var random = new System.Random(seed);
+
+        // A changed format or feature level looks like the state of a newer release.
+        const int VersionBytes = 2;
         for (var i = 0; i < 3_000; i++)
         {
             var damaged = whole.ToArray();
-            damaged[random.Next(1, damaged.Length)] ^= (byte)(1 << random.Next(8));
+            damaged[random.Next(VersionBytes, damaged.Length)] ^= (byte)(1 << random.Next(8));
             try
             {
                 new KeyValueStore().BeginRestore().Read(new StateStream(damaged));

@@ -3,6 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
@@ -35,11 +36,15 @@ internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int
 
     private bool IsLedByBest => cluster.Leader is { } leader && priorityOf(leader.Name) >= HighestPriority;
 
+    /// <summary>A member remembers slow writes after its disk has recovered, and rightly gives way to others until then.</summary>
+    private bool IsSlowDiskReported => cluster.Members.Any(node => node.Actors!.View.Problems.Find(ProblemKind.SlowDisk) is not null);
+
     public void Require()
     {
-        for (var deadline = cluster.Now + TimeSpan.FromSeconds(WithinSeconds); !IsLedByBest; cluster.RunFor(TimeSpan.FromSeconds(1)))
+        var deadline = cluster.Now + TimeSpan.FromSeconds(WithinSeconds);
+        for (; !IsLedByBest || IsSlowDiskReported; cluster.RunFor(TimeSpan.FromSeconds(1)))
         {
-            if (cluster.Now > deadline) throw Violation($"no voter with priority {HighestPriority} leads after {WithinSeconds} s");
+            if (cluster.Now > deadline) throw Violation($"no healthy voter with priority {HighestPriority} leads after {WithinSeconds} s");
 
             // The clients have stopped, so send a no-op write: a node notices that its slow disk has recovered only when a write is fast.
             if (cluster.Leader is { } writer && cluster.Members.Any(node => node.Core.SlowDisk is not null))
