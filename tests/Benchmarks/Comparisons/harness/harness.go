@@ -4,6 +4,7 @@ package harness
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,6 +36,24 @@ func ParseCluster(argument string) Cluster {
 // CPUSeconds returns the CPU time that all servers together have used so far.
 func (c Cluster) CPUSeconds() float64 {
 	return c.sumStatFields(userTimeField, systemTimeField) / ticksPerSecond
+}
+
+// VoluntarySwitches returns how often the living threads of all servers have gone to sleep so far.
+func (c Cluster) VoluntarySwitches() (sum float64) {
+	for _, pid := range c.pids {
+		threads, err := filepath.Glob("/proc/" + pid + "/task/*/status")
+		Must(err)
+		for _, thread := range threads {
+			// A thread that has just ended has no status.
+			status, _ := os.ReadFile(thread)
+			if _, rest, found := strings.Cut(string(status), "\nvoluntary_ctxt_switches:"); found {
+				count, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
+				Must(err)
+				sum += count
+			}
+		}
+	}
+	return sum
 }
 
 // MeanResidentMiB returns the mean resident set size of the servers.

@@ -20,12 +20,14 @@ import (
 type load struct {
 	name                           string
 	callers, perSecond, putPercent int
+	usesOnlyLeader                 bool
 }
 
 var loads = []load{
 	{name: "put64", callers: 64, putPercent: 100},
 	{name: "get64", callers: 64},
 	{name: "put1", callers: 1, putPercent: 100},
+	{name: "put1-leader", callers: 1, putPercent: 100, usesOnlyLeader: true},
 	{name: "get1", callers: 1},
 	{name: "steady100", perSecond: 100, putPercent: 30},
 	{name: "steady1000", perSecond: 1000, putPercent: 30},
@@ -33,8 +35,8 @@ var loads = []load{
 
 // A measurement accumulates the trials of one load on one store.
 type measurement struct {
-	latencies           harness.Latencies
-	seconds, cpuSeconds float64
+	latencies                     harness.Latencies
+	seconds, cpuSeconds, switches float64
 }
 
 func main() {
@@ -59,7 +61,8 @@ func main() {
 		stores = append(stores, s)
 	}
 
-	fmt.Printf("%-11s %-12s %8s %10s %8s %8s %9s %9s\n", "# load", "store", "ops/s", "cpu-us/op", "p50-ms", "p99-ms", "p99.9-ms", "MiB/node")
+	fmt.Printf("%-11s %-12s %8s %10s %11s %8s %8s %9s %9s\n",
+		"# load", "store", "ops/s", "cpu-us/op", "switches/op", "p50-ms", "p99-ms", "p99.9-ms", "MiB/node")
 	for _, l := range selected {
 		measurements := make([]measurement, len(stores))
 		for trial := 0; trial < *trials; trial++ {
@@ -75,8 +78,12 @@ func main() {
 
 // run adds one trial to the measurement. Each request uses a random member and a random key.
 func (s *store) run(l load, duration time.Duration, m *measurement) {
+	members := s.members
+	if l.usesOnlyLeader {
+		members = s.findLeader()
+	}
 	request := func(began time.Time) {
-		member, key := s.members[rand.Intn(len(s.members))], keyName(rand.Intn(keys))
+		member, key := members[rand.Intn(len(members))], keyName(rand.Intn(keys))
 		if rand.Intn(100) < l.putPercent {
 			harness.Must(member.put(key))
 		} else {
@@ -84,7 +91,7 @@ func (s *store) run(l load, duration time.Duration, m *measurement) {
 		}
 		m.latencies.Record(began)
 	}
-	cpuBefore, start := s.CPUSeconds(), time.Now()
+	cpuBefore, switchesBefore, start := s.CPUSeconds(), s.VoluntarySwitches(), time.Now()
 	if l.callers > 0 {
 		harness.Concurrently(l.callers, func(int) {
 			for time.Since(start) < duration {
@@ -96,6 +103,7 @@ func (s *store) run(l load, duration time.Duration, m *measurement) {
 	}
 	m.seconds += time.Since(start).Seconds()
 	m.cpuSeconds += s.CPUSeconds() - cpuBefore
+	m.switches += s.VoluntarySwitches() - switchesBefore
 }
 
 // sendAtRate starts requests at exponentially distributed intervals, and returns when all have completed.
@@ -117,6 +125,6 @@ func printRow(l load, s *store, m *measurement) {
 	sort.Float64s(latencies)
 	count := float64(len(latencies))
 	quantile := func(fraction float64) float64 { return latencies[int(fraction*(count-1))] }
-	fmt.Printf("%-11s %-12s %8.0f %10.0f %8.2f %8.2f %9.1f %9.0f\n",
-		l.name, s.Name, count/m.seconds, m.cpuSeconds*1e6/count, quantile(0.5), quantile(0.99), quantile(0.999), s.MeanResidentMiB())
+	fmt.Printf("%-11s %-12s %8.0f %10.0f %11.1f %8.2f %8.2f %9.1f %9.0f\n", l.name, s.Name, count/m.seconds, m.cpuSeconds*1e6/count,
+		m.switches/count, quantile(0.5), quantile(0.99), quantile(0.999), s.MeanResidentMiB())
 }

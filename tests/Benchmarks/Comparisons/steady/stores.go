@@ -3,6 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
+	"net"
+	"strings"
 	"time"
 
 	"../harness"
@@ -18,7 +21,10 @@ const zooKeeper = "zookeeper"
 var value = make([]byte, 500)
 
 // A member is a connection to one server.
-type member struct{ create, put, get func(key string) error }
+type member struct {
+	create, put, get func(key string) error
+	isLeader         func() bool
+}
 
 type store struct {
 	harness.Cluster
@@ -39,6 +45,16 @@ func connect(cluster harness.Cluster) *store {
 	return s
 }
 
+func (s *store) findLeader() []member {
+	for i, m := range s.members {
+		if m.isLeader() {
+			return s.members[i : i+1]
+		}
+	}
+	harness.Must(fmt.Errorf("%s has no leader", s.Name))
+	return nil
+}
+
 func (s *store) fill() {
 	const callers = 64
 	harness.Concurrently(callers, func(caller int) {
@@ -53,7 +69,12 @@ func connectEtcd(endpoint string) member {
 	harness.Must(err)
 	put := func(key string) error { return harness.ErrorOf(client.Put(context.Background(), key, string(value))) }
 	get := func(key string) error { return harness.ErrorOf(client.Get(context.Background(), key)) }
-	return member{create: put, put: put, get: get}
+	isLeader := func() bool {
+		status, err := client.Status(context.Background(), endpoint)
+		harness.Must(err)
+		return status.Leader == status.Header.MemberId
+	}
+	return member{create: put, put: put, get: get, isLeader: isLeader}
 }
 
 func connectZooKeeper(endpoint string) member {
@@ -67,6 +88,15 @@ func connectZooKeeper(endpoint string) member {
 			harness.Must(harness.ErrorOf(client.Sync(key)))
 			_, _, err := client.Get(key)
 			return err
+		},
+		isLeader: func() bool {
+			connection, err := net.Dial("tcp", endpoint)
+			harness.Must(err)
+			defer connection.Close()
+			harness.Must(harness.ErrorOf(io.WriteString(connection, "srvr")))
+			report, err := io.ReadAll(connection)
+			harness.Must(err)
+			return strings.Contains(string(report), "Mode: leader")
 		},
 	}
 }
