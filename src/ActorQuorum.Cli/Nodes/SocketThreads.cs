@@ -7,7 +7,7 @@ namespace ActorQuorum.Cli.Nodes;
 /// <summary>
 /// Enables .NET's inline socket completions on Linux, so that a peer's message is handled on the epoll thread without waking the thread
 /// pool. Continuations of socket operations must then never block or loop without a limit, so only <c>aq</c> enables this, and only when it
-/// runs a node.
+/// runs a node. The same holds for the <see cref="ThreadPoolSizer"/>.
 /// </summary>
 internal static class SocketThreads
 {
@@ -19,6 +19,7 @@ internal static class SocketThreads
     /// </summary>
     public static void HandleInline()
     {
+        ThreadPoolSizer.Enable();
         if (!OperatingSystem.IsLinux()) return;
         if ((Environment.GetEnvironmentVariable(Inline) ?? Environment.GetEnvironmentVariable(Count)) is not null) return;
         Environment.SetEnvironmentVariable(Inline, "1");

@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Server.Audit;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Dashboard;
@@ -146,6 +147,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 
     private async Task HandleShortCallAsync(HttpContext context, GrpcRoute? route)
     {
+        ThreadPoolSizer.Process?.ExpectLongWork();
         Calls.BeginShortCall(context);
         try
         {

@@ -6,8 +6,7 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Shared;
 
 /// <summary>
-/// Forwards timer events to the <see cref="ClockActor"/>, and saves CPU on an idle node by skipping the events before the Raft core's next
-/// deadline.
+/// Forwards timer events to the <see cref="ClockActor"/>, and saves CPU time by skipping the events before the Raft core's next deadline.
 /// </summary>
 /// <remarks>
 /// New work does not wake the timer, so the gap between two events is kept short. Only the timer's thread uses this class.
@@ -20,6 +19,7 @@ internal sealed class IdleTickSkipper(ActorHost host, Replica replica, PendingRe
     private readonly TimeSpan _maxGap =
         TimeSpan.FromTicks(Math.Min(replica.Options.Election.Timeout.Ticks / 4, 2 * replica.Options.Election.Heartbeat.Ticks));
 
+    private readonly TimeSpan _heartbeat = replica.Options.Election.Heartbeat;
     private long _lastIndex;
     private int _skipped;
 
@@ -31,6 +31,7 @@ internal sealed class IdleTickSkipper(ActorHost host, Replica replica, PendingRe
 
     public void OnTimer()
     {
+        ThreadPoolSizer.Process?.Tick();
         host.SkippedTime += _skipped * Period;
         host.Clock.Tell(_skipped > 0 ? ClockMessage.TimerFiredAfterIdle : ClockMessage.TimerFired);
     }
@@ -38,10 +39,12 @@ internal sealed class IdleTickSkipper(ActorHost host, Replica replica, PendingRe
     public int CountNeedlessTicks()
     {
         var core = replica.View.Core;
-        var isIdle = !core.Leader.IsNone && core.LastIndex == _lastIndex && pending.Count == 0
-            && !host.IsStorageBusy && !host.IsMaintenanceBusy;
+        var isIdle = core.LastIndex == _lastIndex && pending.Count == 0 && !host.IsStorageBusy && !host.IsMaintenanceBusy;
         _lastIndex = core.LastIndex;
-        _skipped = isIdle ? CountSkippableTicks(host.CoreDueAt - host.Now, Period, _maxGap) : 0;
+
+        // The other actors need a tick in each heartbeat interval while they have work.
+        var maxGap = isIdle || _maxGap < _heartbeat ? _maxGap : _heartbeat;
+        _skipped = core.Leader.IsNone ? 0 : CountSkippableTicks(host.CoreDueAt - host.Now, Period, maxGap);
         return _skipped;
     }
 }

@@ -158,7 +158,9 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
         {
             runs++;
             RunGuarded(work, static work => work.Run());
-            if (time.GetElapsedTime(startedAt) >= s_timePerPass) break;
+            if (time.GetElapsedTime(startedAt) < s_timePerPass) continue;
+            ThreadPoolSizer.Process?.ExpectLongWork();
+            break;
         }
 
         if (_afterPass.Count == 0) return runs > 0;

@@ -29,11 +29,11 @@ public sealed class IdleTickSkipperTests
     [Theory]
     [InlineData("idle", 2)]
     [InlineData("no leader", 0)]
-    [InlineData("new entry", 0)]
-    [InlineData("request", 0)]
-    [InlineData("storage", 0)]
-    [InlineData("upkeep", 0)]
-    public void Only_an_idle_node_with_a_leader_leaves_out_ticks(string state, int expected)
+    [InlineData("new entry", 1)]
+    [InlineData("request", 1)]
+    [InlineData("storage", 1)]
+    [InlineData("upkeep", 1)]
+    public void A_node_with_a_leader_skips_ticks_but_has_one_per_heartbeat_while_it_is_busy(string state, int expected)
     {
         var node = new NodeFixture();
         var ticks = new IdleTickSkipper(node.Context, node.Node, node.Pending);
