@@ -59,6 +59,9 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     /// <summary>The commit index that the follower learns from the last message to it.</summary>
     public long SentCommitIndex { get; set; }
 
+    /// <summary>The <see cref="AppendEntriesReply.DeclinesCommitNotice"/> of the follower's last acknowledgement.</summary>
+    public bool DeclinesCommitNotice { get; set; }
+
     /// <summary>Whether the leader is still searching for the point where the logs match, one message at a time.</summary>
     public bool IsProbing { get; private set; } = true;
 

@@ -6,6 +6,18 @@ namespace ActorQuorum.Core.Raft;
 // notifies the followers.
 internal sealed partial class RaftCore
 {
+    /// <summary>The index of this follower's last acknowledgement if that declined a commit notice, and otherwise zero.</summary>
+    private long _declinedIndex;
+
+    /// <summary>Whether a request or a watch on this member waits for commits. Set it before each <see cref="EndTurn"/>.</summary>
+    public bool HasWaiters { get; set; } = true;
+
+    /// <summary>Whether this follower has entries whose commit the leader will announce only with its next regular message.</summary>
+    public bool HasDeclinedCommitNotice => _declinedIndex > CommitIndex;
+
+    /// <summary>The protocol itself waits for a new configuration, and for the first commit of a term.</summary>
+    private bool NeedsCommitNotice => HasWaiters || MembershipIndex > CommitIndex || _log.TermAt(CommitIndex) != Term;
+
     /// <summary>
     /// Raft §5.4.2: a leader counts replicas only for entries from its own term. Earlier entries are committed indirectly (figure 8).
     /// </summary>
@@ -20,12 +32,14 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Notifies followers of a new commit index immediately, instead of with the next heartbeat (Raft §5.3). A follower with entries in
-    /// flight is notified when it acknowledges them, so under load the commit index travels with the next entries.
+    /// flight is notified when it acknowledges them, so under load the commit index travels with the next entries. A follower on
+    /// which nobody waits declines the notice, which would only wake it.
     /// </summary>
     private void SendCommitNotices()
     {
         foreach (var follower in _followers)
-            if (follower is { IsProbing: false, InFlightCount: 0 } && Math.Min(CommitIndex, follower.MatchIndex) > follower.SentCommitIndex)
+            if (follower is { IsProbing: false, InFlightCount: 0, DeclinesCommitNotice: false }
+                && Math.Min(CommitIndex, follower.MatchIndex) > follower.SentCommitIndex)
                 SendHeartbeat(follower, Heartbeat.CommitNotice);
     }
 

@@ -172,10 +172,15 @@ internal sealed partial class RaftCore
         });
     }
 
-    /// <summary>Acknowledges all entries of this batch of inputs with one message, after they are durable.</summary>
+    /// <summary>
+    /// Acknowledges all entries of this batch of inputs with one message, after they are durable. A follower that has declined a commit
+    /// notice, and now needs it, repeats its acknowledgement.
+    /// </summary>
     private void SendAcknowledgement()
     {
+        if (_acknowledgeTo.IsNone && HasDeclinedCommitNotice && NeedsCommitNotice) _acknowledgeTo = Leader;
         if (_acknowledgeTo.IsNone) return;
+        _declinedIndex = 0;
         var isCurrent = _acknowledgeTerm == Term && _acknowledgeTo == Leader;
         if (isCurrent)
         {
@@ -183,7 +188,9 @@ internal sealed partial class RaftCore
                 _options.Group, Self, _acknowledgeTo, Term, _options.Incarnation, true, _verifiedIndex, 0, 0, CanVote)
             {
                 Session = _session,
+                DeclinesCommitNotice = !NeedsCommitNotice,
             };
+            if (reply.DeclinesCommitNotice) _declinedIndex = _verifiedIndex;
             if (_verifiedIndex <= _log.DurableIndex) Send(reply);
             else SendOnceDurable(reply);
         }
@@ -200,6 +207,7 @@ internal sealed partial class RaftCore
                 reply.MatchIndex <= _log.LastIndex,
                 $"{reply.From} acknowledges entry {reply.MatchIndex}, but the log ends at {_log.LastIndex}");
             follower.RecordMatch(reply.MatchIndex, _log.LastIndex, _now);
+            follower.DeclinesCommitNotice = reply.DeclinesCommitNotice;
             ReportCaughtUp(follower);
             CheckTransfer();
         }

@@ -25,7 +25,8 @@ namespace ActorQuorum.Actors;
 /// <see cref="MaintenanceActor"/>, and confirmed reads and rejected proposals to the <see cref="NodeActor"/>.</item>
 /// </list>
 /// </remarks>
-internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore core, HandlerThread? handlers = null)
+internal sealed class ElectionActor(
+    ActorHost host, Replica replica, RaftCore core, Func<bool> hasWaiters, HandlerThread? handlers = null)
     : TurnActor(host, replica.Options.Limits.TurnMessages)
 {
     private readonly ActorHost _host = host;
@@ -105,6 +106,7 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
             case Propose propose: Append(propose); break;
             case ProcessorEvaluation evaluation: Gate!.OnEvaluated(evaluation); break;
             case ProcessorBatchLinger linger: linger.OnTimer(); break;
+            case WaiterAdded: break; // It only causes a turn, at whose end the core asks for a commit notice.
             case RaftInput input: Step(input); break;
             case RepairMember repair: Repair(repair); break;
             case Inspection inspection: inspection.AddElection(core, _host.Now); break;
@@ -115,6 +117,7 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
     protected override void EndTurn()
     {
         Gate?.Continue();
+        core.HasWaiters = hasWaiters();
         var effects = core.EndTurn();
         Gate?.MoveRejectionsTo(effects.Refused);
         var before = replica.View.Core;
@@ -218,6 +221,7 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         var status = replica.View.Core = replica.View.Core.Update(core);
         if (effects.Configuration is { } configuration) replica.View.ApplyConfiguration(configuration);
         _host.CoreDueAt = core.NextDeadline;
+        _host.HasDeclinedCommitNotice = core.HasDeclinedCommitNotice;
         replica.Metrics.RecordStatus(status.Term, status.Leader, status.CommitIndex);
         return status;
     }

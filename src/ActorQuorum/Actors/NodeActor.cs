@@ -120,6 +120,7 @@ internal sealed class NodeActor : TurnActor
         _router.Flush();
         if (_electionOutbox.Count > 0) _host.Election.Tell(_electionOutbox is [var only] ? only : new ElectionWork([.. _electionOutbox]));
         _electionOutbox.Clear();
+        if (_pending.Count > 0) _host.OnWaiterAdded();
     }
 
     protected override int CountItems(object message) => message is RequestInbox inbox ? Math.Max(1, inbox.Count) : 1;

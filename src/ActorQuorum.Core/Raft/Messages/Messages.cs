@@ -69,6 +69,9 @@ internal sealed record AppendEntriesReply(
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
     public long Session { get; init; }
+
+    /// <summary>Whether nobody waits for these entries on the follower, which can therefore learn of their commit later.</summary>
+    public bool DeclinesCommitNotice { get; init; }
 }
 
 /// <summary>

@@ -22,6 +22,7 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     private volatile bool _isStorageBusy;
     private volatile bool _isMaintenanceBusy;
     private volatile bool _areValuesBeingWritten;
+    private volatile bool _hasDeclinedCommitNotice;
 
     public TimeProvider Time => time;
 
@@ -99,11 +100,20 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
         set => _areValuesBeingWritten = value;
     }
 
+    /// <summary>Whether this follower has told the leader that nobody waits for its latest entries. The ElectionActor sets it.</summary>
+    public bool HasDeclinedCommitNotice { get => _hasDeclinedCommitNotice; set => _hasDeclinedCommitNotice = value; }
+
     /// <summary>The approximate size of each actor's mailbox.</summary>
     public IEnumerable<(string Actor, int Waiting)> Mailboxes =>
         new[] { Node, Clock, Election, Storage, Maintenance }
             .OfType<ActorRefWithCell>()
             .Select(actor => (actor.Path.Name, actor.Underlying.NumberOfMessages));
+
+    /// <summary>Call this when a request or a watch begins to wait, so that it need not wait for the leader's next heartbeat.</summary>
+    public void OnWaiterAdded()
+    {
+        if (HasDeclinedCommitNotice) Election.Tell(WaiterAdded.Instance);
+    }
 
     public IDiskThread StartDiskThread(string name) => startDisk(name);
 

@@ -26,6 +26,12 @@ internal sealed record LogWriteCompleted
     public static LogWriteCompleted Instance { get; } = new();
 }
 
+/// <summary>A request or a watch has begun to wait on a follower that has declined the leader's commit notice.</summary>
+internal sealed record WaiterAdded
+{
+    public static WaiterAdded Instance { get; } = new();
+}
+
 internal sealed record RequestCancelled(Request Request);
 
 /// <summary>

@@ -4,6 +4,7 @@ using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
@@ -36,8 +37,9 @@ internal sealed class RaftActors
         host.Node = host.Start("node", () => new NodeActor(host, replica, Pending));
         host.Storage = host.Start("storage", () => new StorageActor(host, replica, Handlers));
         host.Maintenance = host.Start("snapshots", () => new MaintenanceActor(host, replica));
-        host.Election = host.Start("election", () => new ElectionActor(host, replica, Core, Handlers));
+        host.Election = host.Start("election", () => new ElectionActor(host, replica, Core, HasWaiters, Handlers));
         host.Clock = host.Start("clock", () => new ClockActor(host));
+        replica.Store.Watches.OnOpened = host.OnWaiterAdded;
 
         // Start the timer last. The actors send nothing before the first tick, so all actor references are set before they are used.
         var ticks = new IdleTickSkipper(host, replica, Pending);
@@ -90,6 +92,7 @@ internal sealed class RaftActors
     {
         View.IsStopping = true;
         _timer.Dispose();
+        ThreadPoolSizer.Process?.ExpectLongWork();
     }
 
     /// <summary>Fails all pending requests, starts rejecting new ones, and then calls <paramref name="stopped"/>.</summary>
@@ -102,4 +105,6 @@ internal sealed class RaftActors
 
     /// <summary>Writes the pending batch and closes the log cleanly.</summary>
     public void StopStorage(Action stopped) => Host.Storage.Tell(new StopStorage(stopped));
+
+    private bool HasWaiters() => Pending.Count > 0 || Replica.Store.Watches.Count > 0;
 }

@@ -27,7 +27,7 @@ internal static class ProgressEncoding
 
     public static int GetSize(AppendEntriesReply reply) =>
         SizeOf(reply.Group) + SizeOf(reply.Term) + SizeOf(reply.IsSuccess ? 1 : 0) + SizeOf(reply.MatchIndex) + SizeOf(reply.HintIndex)
-        + SizeOf(reply.HintTerm) + SizeOf(reply.CanVote ? 1 : 0) + SizeOf(reply.Session);
+        + SizeOf(reply.HintTerm) + SizeOf(reply.CanVote ? 1 : 0) + SizeOf(reply.Session) + SizeOf(reply.DeclinesCommitNotice ? 1 : 0);
 
     public static int GetSize(Heartbeat heartbeat) =>
         SizeOf(heartbeat.Group) + SizeOf(heartbeat.Term) + SizeOf(heartbeat.CommitIndex) + SizeOf(heartbeat.Round)
@@ -46,6 +46,7 @@ internal static class ProgressEncoding
         writer.Number(6, reply.HintTerm);
         writer.Number(7, reply.CanVote ? 1L : 0);
         writer.Number(8, reply.Session);
+        writer.Number(9, reply.DeclinesCommitNotice ? 1L : 0);
     }
 
     public static void Write(ref WireWriter writer, Heartbeat heartbeat)
@@ -70,7 +71,7 @@ internal static class ProgressEncoding
     public static AppendEntriesReply ReadReply(in MessageHeader header, ReadOnlySpan<byte> body)
     {
         long term = 0, matchIndex = 0, hintIndex = 0, hintTerm = 0, session = 0;
-        bool isSuccess = false, canVote = false;
+        bool isSuccess = false, canVote = false, declinesCommitNotice = false;
         var group = 0;
         var reader = new WireReader(body);
         while (reader.Next())
@@ -85,6 +86,7 @@ internal static class ProgressEncoding
                 case 6 << 3: hintTerm = Number(reader.Varint()); break;
                 case 7 << 3: canVote = reader.Bool(); break;
                 case 8 << 3: session = Number(reader.Varint()); break;
+                case 9 << 3: declinesCommitNotice = reader.Bool(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -93,6 +95,7 @@ internal static class ProgressEncoding
         return new(group, header.From, header.To, term, header.Incarnation, isSuccess, matchIndex, hintIndex, hintTerm, canVote)
         {
             Session = session,
+            DeclinesCommitNotice = declinesCommitNotice,
         };
     }
 

@@ -55,6 +55,9 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// <summary>Schedules an action on another thread. Null selects the thread pool.</summary>
     public Action<Action>? Run { get; set; }
 
+    /// <summary>Called on any thread after a watch was opened.</summary>
+    public Action? OnOpened { get; set; }
+
     /// <summary>How much recent history a compaction keeps in memory while watches are open.</summary>
     public long RetainedBytes { get; set; } = 64 << 20;
 
@@ -92,6 +95,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         Interlocked.Increment(ref _count);
         var watch = new Watch(this, options, from, now) { OnReady = onReady };
         lock (_gate) _groups.Add(watch);
+        OnOpened?.Invoke();
         return watch;
     }
 

@@ -16,8 +16,9 @@ public sealed class ShortPathTests
     }
 
     [Fact]
-    public void Followers_apply_a_write_without_waiting_for_a_heartbeat()
+    public void Followers_with_a_watch_apply_a_write_without_waiting_for_a_heartbeat()
     {
+        foreach (var node in _cluster.Nodes) node.Watches.Open(new(Keys: default), from: 0, static () => { });
         for (var i = 0; i < 10; i++)
         {
             _cluster.Put(_leader, "key", $"{i}");

@@ -50,7 +50,11 @@ internal static class MessageGenerators
              }),
         Raft(Appends),
         Raft(from h in Head from s in Flag from a in Number from b in Number from c in Number from p in Flag from n in Number
-             select new AppendEntriesReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, s, a, b, c, p) { Session = n }),
+             from d in Flag
+             select new AppendEntriesReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, s, a, b, c, p)
+             {
+                 Session = n, DeclinesCommitNotice = d,
+             }),
         Raft(from h in Head from a in Number from b in Number from n in Number from f in Founding
              from p in Gen.Elements(0, 1, 100)
              select new Heartbeat(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b)

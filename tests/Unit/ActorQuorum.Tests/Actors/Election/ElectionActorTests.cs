@@ -45,7 +45,7 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
         };
         var core = new RaftCore(options, new(new(1, MemberId.None, Proven: true, [.. s_members]), []), context.Now);
         _setup = TestReplica.Create(peers);
-        context.Election = _election = ActorOfAsTestActorRef(() => new ElectionActor(context, _setup, core));
+        context.Election = _election = ActorOfAsTestActorRef(() => new ElectionActor(context, _setup, core, hasWaiters: () => true));
     }
 
     [Fact]

@@ -69,7 +69,7 @@ public sealed class ElectionPartitionTests : Akka.TestKit.Xunit2.TestKit
         var peers = new RaftPeers(_network.Enqueue);
         var node = TestReplica.Create(peers);
         context.Storage = ActorOfAsTestActorRef(() => new InstantStorage(context, peers));
-        context.Election = ActorOfAsTestActorRef(() => new ElectionActor(context, node, core));
+        context.Election = ActorOfAsTestActorRef(() => new ElectionActor(context, node, core, hasWaiters: () => true));
         return new(self.Id, context.Election, node.View);
     }
 
