@@ -95,6 +95,10 @@ internal static class JournalBenchmark
         return events == expected ? events / clock.Elapsed.TotalSeconds : throw new InvalidOperationException($"{id} has {events} events.");
     }
 
+    /// <summary>Starts an actor with a new persistence ID, and lets it persist events one after the other.</summary>
+    public static Task PersistAsync(ActorSystem system, string id, int events) =>
+        Start(system, id, "").Ask<int>(new Run(events, CancellationToken.None), s_timeout);
+
     private static async Task MeasureReplayAsync(ActorSystem system, int rounds)
     {
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < s_warmup;) await ReplayAsync(system, "replayed", ReplayedEvents);

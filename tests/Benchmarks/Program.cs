@@ -1,5 +1,6 @@
 using ActorQuorum.Benchmarks;
 using ActorQuorum.Benchmarks.Harness;
+using ActorQuorum.Benchmarks.Scale;
 
 const string Usage = """
     usage: dotnet run -c Release --project tests/Benchmarks -- BENCHMARK
@@ -33,6 +34,9 @@ const string Usage = """
                            fills a store with values of BYTES bytes; its memory, disk, pauses and restart at each number of keys.
                            "load" compares random requests with a small store, and "against" runs another aq beside it.
                            "sweep" deletes keys at the end, and measures the room that rewriting the index takes
+      scale [aq=PATH] [no-etcd] [FILTER]
+                           each feature through each interface, at a usual size and at ten times that, and beside etcd. FILTER is a
+                           regular expression for "CASE INTERFACE", such as "^lock.* grpc". The variable ETCD names the etcd binary
       clusters ROUNDS [AQ] the events that one and four clusters hold, and the pause of actors whose slices move
       client               100,000 watches and 20,000 live queries on one client, and a setting for ten replicas
       queries [AQ]         only those live queries
@@ -40,7 +44,7 @@ const string Usage = """
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency under four attacks: unread responses,
                            silent connections, TXNS transactions with large responses (default 1000000), and large sorts
-      all                  everything except start, growth, events, sql, clusters, singleton and attack
+      all                  everything except start, growth, scale, events, sql, clusters, singleton and attack
     tests/Benchmarks/Comparisons has the comparisons with etcd and ZooKeeper, and with the locks of PostgreSQL and Redis.
     """;
 
@@ -99,6 +103,7 @@ switch (args)
     case ["growth", var keys, var bytes, .. var options]:
         await new GrowthBenchmark(Number(bytes), options).RunAsync([.. keys.Split(',').Select(Number)]);
         return 0;
+    case ["scale", .. var options]: return await new ScaleBenchmark(options).RunAsync();
     case ["fairness", .. var programs]: await FairnessBenchmark.RunAsync(programs); return 0;
     case ["attack"]: await AttackBenchmark.RunAsync(1_000_000); return 0;
     case ["attack", var transactions]: await AttackBenchmark.RunAsync(Number(transactions)); return 0;

@@ -1,0 +1,132 @@
+using ActorQuorum.AkkaHosting;
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using static ActorQuorum.Benchmarks.Scale.Trial;
+
+namespace ActorQuorum.Benchmarks.Scale.Cases;
+
+/// <summary>
+/// The Akka.Persistence journal and its projections, which etcd does not have. The size is the number of events, unless a case names
+/// something else.
+/// </summary>
+internal static class JournalCases
+{
+    private const int Events = 2000;
+    private const int Ids = 100;
+
+    public static ScaleCase[] All { get; } =
+    [
+        WithSystem("journal-append", 1000, Via.DotNet, (trial, system) => trial.MeasureAsync(
+            trial.Size, () => Task.WhenAll(trial.CreateKeys(Ids).Select(id => JournalBenchmark.PersistAsync(system, id, trial.Size / Ids))))),
+        WithSystem("journal-actors", 500, Via.DotNet, (trial, system) => trial.MeasureAsync(
+            trial.Size, () => Task.WhenAll(trial.CreateKeys(trial.Size).Select(id => JournalBenchmark.PersistAsync(system, id, 1))))),
+        WithSystem("journal-replay", 300, Via.DotNet, async (trial, system) =>
+        {
+            var id = (await FillAsync(trial, ids: 1))[0];
+            await trial.RepeatAsync(() => JournalBenchmark.ReplayAsync(system, id, trial.Size));
+        }),
+        WithSystem("journal-by-tag", Events, Via.DotNet, async (trial, system) =>
+        {
+            await FillAsync(trial, Ids);
+            await trial.RepeatAsync(async () =>
+                Check(await CountAsync(system, GetQueries(system).CurrentEventsByTag(trial.Name, Offset.NoOffset())), trial.Size));
+        }),
+        WithSystem("journal-ids", Events, Via.Client, async (trial, system) =>
+        {
+            await FillAsync(trial, ids: trial.Size);
+            await trial.RepeatAsync(() => CountAsync(system, GetQueries(system).CurrentPersistenceIds()));
+        }),
+        WithSystem("journal-live-queries", 200, Via.Client, (trial, system) => trial.MeasureEachAsync(
+            trial.CreateKeys(trial.Size),
+            id => Task.WhenAll(
+                CountAsync(system, GetQueries(system).EventsByPersistenceId(id, 0, long.MaxValue).Take(1)),
+                JournalBenchmark.PersistAsync(system, id, 1)),
+            callers: trial.Size)),
+        WithSystem("journal-erase", 300, Via.Client, async (trial, system) =>
+        {
+            var id = (await FillAsync(trial, ids: 1))[0];
+            await trial.MeasureAsync(trial.Size, async () => Check((await new JournalAdmin(system).EraseAsync(id)).Events, trial.Size));
+        }),
+
+        // An item is the erasure of a small persistence ID, among the events of others.
+        WithSystem("journal-erase-among", Events, Via.Client, async (trial, system) => await trial.MeasureEachAsync(
+            (await FillAsync(trial, ids: trial.Size / 10))[..10], id => new JournalAdmin(system).EraseAsync(id), callers: 1)),
+        Create("projection-catch-up", 1000, Via.DotNet, async trial =>
+        {
+            await FillAsync(trial, Ids);
+            var (handled, finished) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            var measuring = new TaskCompletionSource();
+            var host = await StartAsync(trial, akka => akka.WithQuorumProjection(trial.Name, ProjectionQuery.ByTag(trial.Name), HandleAsync));
+            await trial.MeasureAsync(trial.Size, () =>
+            {
+                measuring.SetResult();
+                return finished.Task;
+            });
+            await host.StopAsync();
+
+            async Task HandleAsync(ProjectionBatch batch)
+            {
+                await measuring.Task;
+                handled += batch.Events.Count;
+                if (handled == trial.Size) finished.SetResult();
+            }
+        }),
+
+        // The size is the number of running projections, whose tags no event has.
+        Create("beside-projections", 20, Via.Client, async trial =>
+        {
+            var host = await StartProjectionsAsync(trial);
+            await trial.MeasureEachAsync(trial.Pick(trial.CreateKeys(100)), key => trial.Store.PutAsync(key, key), callers: 4);
+            await host.StopAsync();
+        }),
+        Create("journal-beside-projections", 20, Via.Client, async trial =>
+        {
+            var host = await StartProjectionsAsync(trial);
+            var (system, events) = (host.Services.GetRequiredService<ActorSystem>(), trial.Requests / 10);
+            await trial.MeasureAsync(
+                4 * events, () => Task.WhenAll(trial.CreateKeys(4).Select(id => JournalBenchmark.PersistAsync(system, id, events))));
+            await host.StopAsync();
+        }),
+    ];
+
+    /// <summary>Stores <see cref="Trial.Size"/> events whose tag is the trial's name, and returns their persistence IDs.</summary>
+    public static async Task<string[]> FillAsync(Trial trial, int ids)
+    {
+        var names = trial.CreateKeys(ids);
+        await JournalGrowthBenchmark.FillAsync(trial.Store, names, 0, trial.Size, [trial.Name]);
+        return names;
+    }
+
+    public static ScaleCase Create(string name, int size, Via interfaces, Func<Trial, Task> run) =>
+        new(name, size, interfaces, run) { RunsOnEtcd = false };
+
+    private static ScaleCase WithSystem(string name, int size, Via interfaces, Func<Trial, ActorSystem, Task> run) =>
+        Create(name, size, interfaces, async trial =>
+        {
+            var host = await StartAsync(trial, _ => { });
+            var system = host.Services.GetRequiredService<ActorSystem>();
+            await JournalBenchmark.PersistAsync(system, trial.Name, 1);
+            await run(trial, system);
+            await host.StopAsync();
+        });
+
+    private static Task<IHost> StartAsync(Trial trial, Action<AkkaConfigurationBuilder> configure) => trial.StartHostAsync(services =>
+        services.AddAkka("bench", akka =>
+            configure(akka.AddHocon("akka.loglevel = ERROR", HoconAddMode.Prepend).WithQuorum(trial.Store).WithQuorumPersistence())));
+
+    private static Task<IHost> StartProjectionsAsync(Trial trial) => StartAsync(trial, akka =>
+    {
+        foreach (var name in trial.CreateNames(trial.Size))
+            akka.WithQuorumProjection(name, ProjectionQuery.ByTag(name), _ => Task.CompletedTask);
+    });
+
+    private static QuorumReadJournal GetQueries(ActorSystem system) => system.ReadJournalFor<QuorumReadJournal>(QuorumReadJournal.Identifier);
+
+    private static Task<int> CountAsync<T>(ActorSystem system, Source<T, Akka.NotUsed> source) =>
+        source.RunAggregate(0, (count, _) => count + 1, system.Materializer());
+}

@@ -1,0 +1,78 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Locks;
+using ActorQuorum.Server.Dashboard.Wire;
+using ActorQuorum.StateMachine.Journal;
+using Google.Protobuf;
+using Grpc.Core;
+using static ActorQuorum.Etcd.RangeRequest.Types;
+
+namespace ActorQuorum.Benchmarks.Scale.Cases;
+
+/// <summary>
+/// The requests that the scripts of the web page send. An item is one refresh of a view, which shows only a part of the store. The size is
+/// the number of keys, leases, waiters or events in the store.
+/// </summary>
+internal static class PageCases
+{
+    private const int PageSize = 200;
+
+    public static ScaleCase[] All { get; } =
+    [
+        new("page-overview", 500, Via.Page, async trial =>
+        {
+            await LeaseCases.GrantWithKeysAsync(trial);
+            await MeasureRefreshesAsync(trial, async () =>
+            {
+                using var call = new Overview.OverviewClient(trial.Calls).Watch(new() { History = true });
+                await call.ResponseStream.MoveNext();
+            });
+        }) { RunsOnEtcd = false },
+
+        // keys/store.js
+        new("page-keys", 3000, Via.Page, async trial =>
+        {
+            await trial.FillAsync();
+            var request = new RangeRequest(KeyCases.Select(trial.AllKeys)) { Limit = PageSize, KeysOnly = true, Serializable = true };
+            await MeasureRefreshesAsync(trial, async () => await trial.KV.RangeAsync(request));
+        }),
+
+        // keys/locks.js
+        new("page-leases", 500, Via.Page, async trial =>
+        {
+            await LeaseCases.GrantWithKeysAsync(trial);
+            await MeasureRefreshesAsync(trial, () => ReadLeasesAsync(trial), refreshes: 5);
+        }),
+        new("page-locks", 200, Via.Page, async trial =>
+        {
+            var locks = trial.Own(new QuorumLocks(trial.Store));
+            for (var waiter = 0; waiter < trial.Size; waiter++) _ = locks.AcquireAsync(trial.Name, trial.Ended);
+            await trial.WaitUntilAsync(async () => await trial.Store.CountAsync(trial.AllKeys) == trial.Size);
+            var oldest = new RangeRequest(KeyCases.Select(trial.AllKeys))
+            {
+                SortTarget = SortTarget.Create, SortOrder = SortOrder.Ascend, Limit = 20, Serializable = true,
+            };
+            await MeasureRefreshesAsync(trial, async () => await trial.KV.RangeAsync(oldest));
+        }),
+
+        // journal/reads.js
+        JournalCases.Create("page-journal-ids", 2000, Via.Page, async trial =>
+        {
+            await JournalCases.FillAsync(trial, ids: trial.Size);
+            var ids = PersistenceKeys.WithPrefix(new PersistenceKeys(PersistenceKeys.DefaultPrefix).Ids);
+            var request = new RangeRequest
+            {
+                Key = ByteString.CopyFrom(ids.Start.Span), RangeEnd = ByteString.CopyFrom(ids.RangeEnd.Span),
+                Limit = PageSize, Serializable = true, Revision = -1,
+            };
+            await MeasureRefreshesAsync(trial, async () => await trial.KV.RangeAsync(request));
+        }),
+    ];
+
+    private static Task MeasureRefreshesAsync(Trial trial, Func<Task> refresh, int refreshes = 50) =>
+        trial.MeasureEachAsync(new int[refreshes], _ => refresh(), callers: 1);
+
+    private static async Task ReadLeasesAsync(Trial trial) => await trial.ForEachAsync(
+        (await trial.Leases.LeaseLeasesAsync(new())).Leases.Take(PageSize),
+        async lease => await trial.Leases.LeaseTimeToLiveAsync(new() { ID = lease.ID, Keys = true }),
+        callers: 4);
+}
