@@ -15,7 +15,7 @@ internal sealed class ScaleBenchmark(string[] options)
 {
     private const int Factor = 10;
     private const string TieringVariable = "DOTNET_TieredCompilation";
-    private static readonly TimeSpan s_timeLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan s_timeLimit = TimeSpan.FromSeconds(15);
 
     private static readonly ScaleCase[] s_cases =
     [
@@ -23,9 +23,11 @@ internal sealed class ScaleBenchmark(string[] options)
         .. ProcessorCases.All, .. JournalCases.All, .. CommandCases.All, .. PageCases.All,
     ];
 
-    private readonly string _aq = Array.Find(options, IsAqOption)?["aq=".Length..] ?? ChildProcess.Aq;
-    private readonly Regex _filter = new(Array.Find(options, option => !IsAqOption(option) && option != "no-etcd") ?? "");
     private bool _hasFailed;
+
+    private string Aq => GetOption("aq=") ?? ChildProcess.Aq;
+
+    private int Rounds => int.Parse(GetOption("rounds=") ?? "1", CultureInfo.InvariantCulture);
 
     /// <summary>Returns the exit code, which is 1 if a case has failed on ActorQuorum.</summary>
     public async Task<int> RunAsync()
@@ -35,16 +37,39 @@ internal sealed class ScaleBenchmark(string[] options)
         Console.WriteLine("CPU time for each item in microseconds, at the usual size and at ten times that, and their ratio.");
         Console.WriteLine("The last columns divide etcd's elapsed time and etcd's CPU time at the large size by ActorQuorum's.");
         Report.Line($"{"case",-27}{"interface",-9}{"usual",7}{"server",18}{"ratio",7}{"caller",18}{"ratio",7}{"speed",8}{"CPU",8}");
-        foreach (var scaleCase in s_cases) await RunAsync(scaleCase);
+        var filter = new Regex(GetOption("only=") ?? "");
+        foreach (var scaleCase in s_cases)
+        {
+            foreach (var via in Enum.GetValues<Via>().Where(via => BitOperations.IsPow2((int)via) && scaleCase.Interfaces.HasFlag(via)))
+                if (filter.IsMatch($"{scaleCase.Name} {GetName(via)}"))
+                    await PrintRowAsync(scaleCase, via);
+        }
+
         return _hasFailed ? 1 : 0;
     }
 
-    private static bool IsAqOption(string option) => option.StartsWith("aq=", StringComparison.Ordinal);
+    private static string GetName(Via via) => via.ToString().ToLowerInvariant();
 
-    private static string Format(double? number, string format) => number?.ToString(format, CultureInfo.InvariantCulture) ?? "-";
+    private static async Task<Outcome> MeasureAsync(ScaleCase scaleCase, Target target, int size)
+    {
+        using var timeLimit = new CancellationTokenSource(s_timeLimit);
+        try
+        {
+            await using (var warmUp = new Trial(target, Math.Max(1, scaleCase.Size / Factor), timeLimit.Token) { Requests = 100 })
+                await scaleCase.RunAsync(warmUp).WaitAsync(timeLimit.Token);
+            await using var trial = new Trial(target, size, timeLimit.Token) { Repeats = scaleCase.Size * Factor / size };
+            await scaleCase.RunAsync(trial).WaitAsync(timeLimit.Token);
+            return new(trial.Cost ?? throw new InvalidOperationException("the case has measured nothing"), Failure: null);
+        }
+        catch (Exception error) when (error is not OutOfMemoryException)
+        {
+            var reason = timeLimit.IsCancellationRequested ? $"over {s_timeLimit.TotalSeconds} s" : error.Message.ReplaceLineEndings(" ");
+            return new(Cost: null, $"  {target.Name} has failed at {size}: {reason}");
+        }
+    }
 
-    private static string FormatGrowth(double? usual, double? large) =>
-        $"{Format(usual, "0.00"),9}{Format(large, "0.00"),9}{Format(large / usual, "0.00"),7}";
+    private string? GetOption(string prefix) =>
+        Array.Find(options, option => option.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
 
     /// <summary>
     /// Tiered compilation would make the large size look cheap, because the usual size runs first, on code that is not optimized yet.
@@ -58,48 +83,49 @@ internal sealed class ScaleBenchmark(string[] options)
         return process.ExitCode;
     }
 
-    private async Task RunAsync(ScaleCase scaleCase)
+    private async Task PrintRowAsync(ScaleCase scaleCase, Via via)
+    {
+        List<Round> rounds = [];
+        while (rounds.Count < Rounds) rounds.Add(await MeasureRoundAsync(scaleCase, via));
+        _hasFailed |= rounds.Exists(round => round.Usual.Cost is null || round.Large.Cost is null);
+        var failures = rounds.SelectMany(round => (string?[])[round.Usual.Failure, round.Large.Failure, round.Etcd?.Failure]).Distinct();
+        Report.Line(
+            $"{scaleCase.Name,-27}{GetName(via),-9}{scaleCase.Size,7}{FormatGrowth(cost => cost?.ServerCpu)}",
+            $"{FormatGrowth(cost => cost?.CallerCpu)}{FormatLead(cost => cost?.Elapsed)}{FormatLead(cost => cost?.ServerCpu)}",
+            $"{string.Concat(failures)}");
+
+        string FormatGrowth(Func<ItemCost?, double?> get) =>
+            $"{Format(round => get(round.Usual.Cost)),9}{Format(round => get(round.Large.Cost)),9}"
+            + $"{Format(round => get(round.Large.Cost) / get(round.Usual.Cost)),7}";
+
+        string FormatLead(Func<ItemCost?, double?> get) => $"{Format(round => get(round.Etcd?.Cost) / get(round.Large.Cost)),8}";
+
+        string Format(Func<Round, double?> get) => rounds.Select(get).OfType<double>().ToList() is [_, ..] values
+            ? Report.Median(values).ToString("0.00", CultureInfo.InvariantCulture)
+            : "-";
+    }
+
+    private async Task<Round> MeasureRoundAsync(ScaleCase scaleCase, Via via)
     {
         // etcd cannot be embedded in .NET, so an embedded node is compared with the client on etcd.
-        Dictionary<Via, Outcome> onEtcd = [];
-        foreach (var via in Enum.GetValues<Via>().Where(via => BitOperations.IsPow2((int)via) && scaleCase.Interfaces.HasFlag(via)))
-        {
-            var viaName = via.ToString().ToLowerInvariant();
-            if (!_filter.IsMatch($"{scaleCase.Name} {viaName}")) continue;
-            var usual = await MeasureAsync(scaleCase, via, scaleCase.Size, isEtcd: false);
-            var large = await MeasureAsync(scaleCase, via, scaleCase.Size * Factor, isEtcd: false);
-            _hasFailed |= usual.Cost is null || large.Cost is null;
+        await using var etcd = scaleCase.RunsOnEtcd && !options.Contains("no-etcd")
+            ? new Target(Aq, via == Via.Embedded ? Via.Client : via, new EtcdProcesses(nodes: 1))
+            : null;
+        await using var large = CreateTarget(via, portOffset: 20);
+        await using var usual = CreateTarget(via, portOffset: 0);
 
-            var etcdVia = via == Via.Embedded ? Via.Client : via;
-            if (scaleCase.RunsOnEtcd && !options.Contains("no-etcd") && !onEtcd.ContainsKey(etcdVia))
-                onEtcd[etcdVia] = await MeasureAsync(scaleCase, etcdVia, scaleCase.Size * Factor, isEtcd: true);
-            var etcd = onEtcd.GetValueOrDefault(etcdVia);
-            Report.Line(
-                $"{scaleCase.Name,-27}{viaName,-9}{scaleCase.Size,7}",
-                $"{FormatGrowth(usual.Cost?.ServerCpu, large.Cost?.ServerCpu)}{FormatGrowth(usual.Cost?.CallerCpu, large.Cost?.CallerCpu)}",
-                $"{Format(etcd?.Cost?.Elapsed / large.Cost?.Elapsed, "0.00"),8}",
-                $"{Format(etcd?.Cost?.ServerCpu / large.Cost?.ServerCpu, "0.00"),8}{usual.Failure}{large.Failure}{etcd?.Failure}");
-        }
+        // A start mostly waits for the election, so the nodes start together.
+        await Task.WhenAll(usual.StartAsync(), large.StartAsync(), etcd?.StartAsync() ?? Task.CompletedTask);
+        return new(
+            await MeasureAsync(scaleCase, usual, scaleCase.Size),
+            await MeasureAsync(scaleCase, large, scaleCase.Size * Factor),
+            etcd is null ? null : await MeasureAsync(scaleCase, etcd, scaleCase.Size * Factor));
     }
 
-    private async Task<Outcome> MeasureAsync(ScaleCase scaleCase, Via via, int size, bool isEtcd)
-    {
-        await using var target = await Target.StartAsync(_aq, via, isEtcd);
-        using var timeLimit = new CancellationTokenSource(s_timeLimit);
-        try
-        {
-            await using (var warmUp = new Trial(target, via, Math.Max(1, scaleCase.Size / Factor), timeLimit.Token) { Requests = 100 })
-                await scaleCase.RunAsync(warmUp).WaitAsync(timeLimit.Token);
-            await using var trial = new Trial(target, via, size, timeLimit.Token) { Repeats = scaleCase.Size * Factor / size };
-            await scaleCase.RunAsync(trial).WaitAsync(timeLimit.Token);
-            return new(trial.Cost ?? throw new InvalidOperationException("the case has measured nothing"), Failure: null);
-        }
-        catch (Exception error) when (error is not OutOfMemoryException)
-        {
-            var reason = timeLimit.IsCancellationRequested ? $"over {s_timeLimit.TotalSeconds} s" : error.Message.ReplaceLineEndings(" ");
-            return new(Cost: null, $"  {(isEtcd ? "etcd" : "FAILED")} at {size}: {reason}");
-        }
-    }
+    private Target CreateTarget(Via via, int portOffset) =>
+        new(Aq, via, via == Via.Embedded ? null : new QuorumProcesses(nodes: 1, portOffset: portOffset) { Program = Aq });
 
     private sealed record Outcome(ItemCost? Cost, string? Failure);
+
+    private sealed record Round(Outcome Usual, Outcome Large, Outcome? Etcd);
 }

@@ -4,15 +4,17 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Benchmarks.Scale;
 
-/// <summary>A new single-node cluster with a disk, on which trials run: an <c>aq</c> or etcd process, or an embedded node.</summary>
-internal sealed class Target : IAsyncDisposable
+/// <summary>A new single-node cluster with a disk, on which trials run.</summary>
+/// <param name="aq">The path of the command that the trials call.</param>
+/// <param name="via">The interface through which the trials call the node.</param>
+/// <param name="server">The process of ActorQuorum or etcd, which the target owns. Null for an embedded node.</param>
+internal sealed class Target(string aq, Via via, ThreeProcesses? server) : IAsyncDisposable
 {
-    private ThreeProcesses? _processes;
+    public string Aq => aq;
 
-    private Target(string aq) => Aq = aq;
+    public Via Via => via;
 
-    /// <summary>The path of the command.</summary>
-    public string Aq { get; }
+    public string Name => server?.Name ?? "ActorQuorum";
 
     public ScratchFolder Files { get; } = new();
 
@@ -24,38 +26,27 @@ internal sealed class Target : IAsyncDisposable
 
     public QuorumStore Store => Node?.Store ?? Client!.Store;
 
-    public string Address => _processes!.Endpoints[0];
+    public string Address => server!.Endpoints[0];
 
     /// <summary>The process that the node runs in.</summary>
-    public int ProcessId => _processes?.Processes[0]!.Id ?? Environment.ProcessId;
+    public int ProcessId => server?.Processes[0]!.Id ?? Environment.ProcessId;
 
-    public static async Task<Target> StartAsync(string aq, Via via, bool isEtcd)
+    public async Task StartAsync()
     {
-        var target = new Target(aq);
-        try
+        if (server is null)
         {
-            if (via == Via.Embedded)
-            {
-                target.Node = await QuorumNode.StartLocalAsync(Cases.ProcessorCases.Register, target.Files.GetPath("node"));
-                return target;
-            }
+            Node = await QuorumNode.StartLocalAsync(Cases.ProcessorCases.Register, Files.GetPath("node"));
+            return;
+        }
 
-            target._processes = isEtcd ? new EtcdProcesses(nodes: 1) : new QuorumProcesses(nodes: 1) { Program = aq };
-            await target._processes.StartAsync();
-            target.Client = new(target.Address);
-            return target;
-        }
-        catch
-        {
-            await target.DisposeAsync();
-            throw;
-        }
+        await server.StartAsync();
+        Client = new(Address);
     }
 
     public async ValueTask DisposeAsync()
     {
         Client?.Dispose();
-        _processes?.Dispose();
+        server?.Dispose();
         if (Node is not null) await Node.DisposeAsync();
         Files.Dispose();
     }

@@ -14,7 +14,7 @@ internal sealed record ItemCost(double Elapsed, double? ServerCpu, double? Calle
 /// <summary>
 /// One run of a <see cref="ScaleCase"/> at one size. It gives the case its connections and its generated inputs, and measures the work.
 /// </summary>
-internal sealed class Trial(Target target, Via via, int size, CancellationToken timeLimit) : IAsyncDisposable
+internal sealed class Trial(Target target, int size, CancellationToken timeLimit) : IAsyncDisposable
 {
     private const int Callers = 32;
     private const int KeysPerTransaction = 100;
@@ -25,7 +25,7 @@ internal sealed class Trial(Target target, Via via, int size, CancellationToken 
 
     public int Size => size;
 
-    public Via Via => via;
+    public Via Via => target.Via;
 
     public Target Target => target;
 
@@ -49,7 +49,7 @@ internal sealed class Trial(Target target, Via via, int size, CancellationToken 
 
     public QuorumStore Store => target.Store;
 
-    public CallInvoker Calls => field ??= via is Via.Json or Via.Page ? Own(new JsonCalls(target.Address)) : Connect().Calls;
+    public CallInvoker Calls => field ??= Via is Via.Json or Via.Page ? Own(new JsonCalls(target.Address)) : Connect().Calls;
 
     public KV.KVClient KV => new(Calls);
 
@@ -154,9 +154,9 @@ internal sealed class Trial(Target target, Via via, int size, CancellationToken 
         _ended.Dispose();
     }
 
-    private TimeSpan? ReadServerCpu() => via == Via.Embedded ? null : CpuClock.Read(target.ProcessId);
+    private TimeSpan? ReadServerCpu() => Via == Via.Embedded ? null : CpuClock.Read(target.ProcessId);
 
-    private TimeSpan? ReadCallerCpu() => via switch
+    private TimeSpan? ReadCallerCpu() => Via switch
     {
         Via.Client or Via.Embedded => CpuClock.Read(Environment.ProcessId),
         Via.Aq => CpuClock.ReadEndedChildren(),
