@@ -98,7 +98,7 @@ internal sealed partial class AuthState
     private (AuthState, Rejection?) AddRole(string name) =>
         name.Length == 0 ? Rejected(AuthRejection.NoRole)
         : Roles.ContainsKey(name) ? Rejected(AuthRejection.RoleExists)
-        : (WithRole(new(name, [])), null);
+        : (WithRole(new(name)), null);
 
     private (AuthState, Rejection?) DeleteRole(string name)
     {
@@ -118,18 +118,13 @@ internal sealed partial class AuthState
         var permission = ToPermission(stored);
         if (!IsValidInterval(permission.Interval)) return Rejected(AuthRejection.BadManagement);
         if (!Roles.TryGetValue(name, out var role)) return Rejected(AuthRejection.RoleNotFound);
-        var permissions = role.Permissions.RemoveAll(old => old.HasInterval(permission.Interval)).Add(permission)
-            .Sort((left, right) => KeyPermission.CompareIntervals(left.Interval, right.Interval));
-        return (WithRole(role with { Permissions = permissions }), null);
+        return (WithRole(role.With(permission)), null);
     }
 
     private (AuthState, Rejection?) RevokePermission(string name, StoredPermission? stored)
     {
         if (!Roles.TryGetValue(name, out var role)) return Rejected(AuthRejection.RoleNotFound);
-        var interval = ToPermission(stored ?? new()).Interval;
-        var permissions = role.Permissions.RemoveAll(old => old.HasInterval(interval));
-        return permissions.Length == role.Permissions.Length
-            ? Rejected(AuthRejection.PermissionNotGranted)
-            : (WithRole(role with { Permissions = permissions }), null);
+        var rest = role.Without(ToPermission(stored ?? new()).Interval);
+        return rest.Permissions.Count == role.Permissions.Count ? Rejected(AuthRejection.PermissionNotGranted) : (WithRole(rest), null);
     }
 }

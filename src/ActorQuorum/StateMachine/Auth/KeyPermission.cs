@@ -18,8 +18,6 @@ internal readonly record struct KeyPermission(KeyAccess Access, KeyInterval Inte
 {
     public bool Allows(KeyAccess access) => Access == access || Access == KeyAccess.ReadWrite;
 
-    public bool HasInterval(KeyInterval other) => CompareIntervals(Interval, other) == 0;
-
     public static int CompareIntervals(KeyInterval left, KeyInterval right) =>
         left.Start.Span.SequenceCompareTo(right.Start.Span) is not 0 and var order
             ? order

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform;
@@ -80,7 +81,7 @@ public sealed class AuthStateTests
                 permission.Interval.RangeEnd.Length == 0 ? "b" : $"a{(char)permission.Interval.RangeEnd.Span[0]}", permission.Access))
             .ShouldBe([("ab", KeyAccess.Read), ("ac", KeyAccess.ReadWrite), ("b", KeyAccess.Read)]);
         _fixture.MustApply("role revoke r a c");
-        _fixture.State.Roles["r"].Permissions.Length.ShouldBe(2);
+        _fixture.State.Roles["r"].Permissions.Count.ShouldBe(2);
     }
 
     [Fact]
@@ -120,6 +121,56 @@ public sealed class AuthStateTests
             }
 
             return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
+    [Fact]
+    public void Granting_and_revoking_a_permission_allocates_about_the_same_beside_ten_times_as_many()
+    {
+        var state = AuthState.Initial.Apply(AuthFixture.Parse("role add r"), out _);
+        Grant(200);
+        var few = Grant(20);
+        Grant(2000);
+        Grant(20).ShouldBeLessThan(few * 3 / 2);
+
+        long Grant(int count)
+        {
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            for (var i = 0; i < count; i++)
+            {
+                foreach (var line in (string[])[$"role grant r k{state.Revision}", "role grant r k5x", "role revoke r k5x"])
+                    state = state.Apply(AuthFixture.Parse(line), out _);
+            }
+
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
+    [Theory, AllCombinations]
+    public void Permissions_keep_the_order_of_the_previous_release_because_members_compare_it(bool hasImportedDuplicates)
+    {
+        var random = new Random(1);
+        var stored = new StoredRole { Name = "r" };
+        for (var key = 10; key < 50; key++)
+        {
+            for (var access = 0; access < (hasImportedDuplicates ? 3 : 1); access++)
+                stored.Permissions.Add(new StoredPermission { Access = access, Key = ByteString.CopyFromUtf8($"k{key}") });
+        }
+
+        var state = AuthState.From(new() { Roles = { stored } });
+        var expected = ImmutableArray.CreateRange(state.Roles["r"].Permissions);
+        for (var step = 0; step < 50; step++)
+        {
+            var (key, isGrant) = ($"k{random.Next(60)}", random.Next(3) > 0);
+            var permission = new KeyPermission(KeyAccess.Write, new(ByteString.CopyFromUtf8(key).Memory, default));
+            var change = AuthFixture.Parse($"role {(isGrant ? "grant" : "revoke")} r {key}");
+            change.Permission = AuthState.Store(permission);
+            state = state.Apply(change, out _);
+            expected = expected.RemoveAll(old => KeyPermission.CompareIntervals(old.Interval, permission.Interval) == 0);
+            if (isGrant) expected = expected.Add(permission).Sort((a, b) => KeyPermission.CompareIntervals(a.Interval, b.Interval));
+
+            state.Roles["r"].Permissions.Select(AuthState.Store).ShouldBe(expected.Select(AuthState.Store));
+            state.SizeBytes.ShouldBe(AuthState.From(StoredAuth.Parser.ParseFrom(state.Encode())).SizeBytes);
         }
     }
 
