@@ -19,7 +19,7 @@ namespace ActorQuorum.Locks;
 /// </list>
 /// To avoid a thundering herd, a node defers a release for all but the next holder (<see cref="LockWatchRange"/>). A waiter far back
 /// in the queue also first watches only its own key and, for each slot, one key ahead of it. When any of them is deleted, it reads its
-/// position again, and is then usually near enough to the head for step 3.
+/// position again, and is then usually near enough to the head for step 3. With many slots, it learns of those keys from the queue's watch.
 /// </remarks>
 internal sealed class LockQueue(QuorumStore store) : IDisposable
 {
@@ -90,7 +90,7 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
             if (position.Admits(waiter.Sharing)) return position.Revision;
             try
             {
-                if (!position.IsComplete || !watchesQueue)
+                if (position is { IsComplete: false, Blockers.Count: <= QueuePosition.MaxWatchedSlots } || !watchesQueue)
                 {
                     var blockers = position.Blockers.Take(waiter.Sharing.MaxHolders);
                     await WaitForAnyDeleteAsync([.. blockers, waiter.Key], position.Revision, cancellationToken).AnyContext();
@@ -99,7 +99,7 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
 
                 // On etcd, only the next read shows whether the user has lost its permission during the wait.
                 var admittedAt = await _watches.WaitAsync(waiter, position, cancellationToken).AnyContext();
-                if (store.Gateway.ReauthorizesWatches) return admittedAt;
+                if (position.IsComplete && store.Gateway.ReauthorizesWatches) return admittedAt;
             }
             catch (CompactedException)
             {

@@ -7,8 +7,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// Reads all waiters of a lock or an election in pages. That is needed only when a short read does not suffice: for a semaphore or read
-/// lock with a long queue, or when unrelated keys, such as application data, share the prefix NAME/.
+/// Reads all waiters of a lock or an election in pages. That is needed only when a short read does not suffice: for a reader behind
+/// many readers, for a semaphore with about a thousand slots, or when unrelated keys, such as application data, share the prefix NAME/.
 /// </summary>
 internal sealed class LockQueueScanner(QuorumStore store)
 {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
@@ -29,7 +30,10 @@ internal sealed class LockQueueWatch(QuorumStore store, KeyInterval keys, long a
     private const int MaxRecentRevisions = 16;
 
     private readonly ClusterEpoch? _epoch = store.Gateway.Epoch;
-    private readonly List<Subscription> _subscriptions = [];
+    private readonly HashSet<Subscription> _subscriptions = [];
+
+    /// <summary>The subscriptions that each key's departure concerns, so that a release does not visit the whole queue.</summary>
+    private readonly Dictionary<ByteString, HashSet<Subscription>> _byKey = [];
     private readonly Queue<Departures> _recent = new();
     private readonly CancellationTokenSource _stop = new(Timeout.InfiniteTimeSpan, Scheduler.Time);
 
@@ -48,6 +52,7 @@ internal sealed class LockQueueWatch(QuorumStore store, KeyInterval keys, long a
     {
         var subscription = new Subscription(waiter, position);
         _subscriptions.Add(subscription);
+        foreach (var key in subscription.Keys) (CollectionsMarshal.GetValueRefOrAddDefault(_byKey, key, out _) ??= []).Add(subscription);
         _idleRevisions = 0;
         _stop.CancelAfter(Timeout.InfiniteTimeSpan);
         foreach (var departures in _recent) subscription.Apply(departures);
@@ -56,6 +61,8 @@ internal sealed class LockQueueWatch(QuorumStore store, KeyInterval keys, long a
 
     public void Unsubscribe(Subscription subscription)
     {
+        foreach (var key in subscription.Keys)
+            if (_byKey.TryGetValue(key, out var concerned) && concerned.Remove(subscription) && concerned.Count == 0) _byKey.Remove(key);
         if (_subscriptions.Remove(subscription) && _subscriptions.Count == 0) ScheduleClose();
     }
 
@@ -113,7 +120,8 @@ internal sealed class LockQueueWatch(QuorumStore store, KeyInterval keys, long a
     {
         if (_recent.Count == MaxRecentRevisions) _knownAfter = _recent.Dequeue().Revision;
         _recent.Enqueue(departures);
-        foreach (var subscription in _subscriptions) subscription.Apply(departures);
+        foreach (var subscription in departures.Keys.SelectMany(key => _byKey.GetValueOrDefault(key) ?? []).Distinct())
+            subscription.Apply(departures);
         if (_subscriptions.Count == 0 && ++_idleRevisions == MaxIdleRevisions) Dispose();
     }
 
@@ -124,6 +132,8 @@ internal sealed class LockQueueWatch(QuorumStore store, KeyInterval keys, long a
     internal sealed class Subscription(LockWaiter waiter, QueuePosition position) : TaskCompletionSource<long?>(Scheduler.ContinueLater)
     {
         private readonly HashSet<ByteString> _blockers = [.. position.Blockers];
+
+        public IEnumerable<ByteString> Keys => position.Blockers.Append(waiter.Key);
 
         public void Apply(Departures departures)
         {

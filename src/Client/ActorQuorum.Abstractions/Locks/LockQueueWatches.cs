@@ -10,8 +10,8 @@ internal sealed class LockQueueWatches(QuorumStore store) : IDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<ByteString, LockQueueWatch> _watches = [];
 
-    /// <summary>Waits until enough blockers of a complete position have left.</summary>
-    /// <returns>The revision that admitted the waiter, or null if its own key was deleted first.</returns>
+    /// <summary>Waits until the blockers of a position leave a slot free. That admits the waiter if the position is complete.</summary>
+    /// <returns>The revision that freed the slot, or null if the waiter's own key was deleted first.</returns>
     /// <exception cref="CompactedException">The watch has missed changes, so the position must be read again.</exception>
     public async Task<long?> WaitAsync(LockWaiter waiter, QueuePosition position, CancellationToken cancellationToken)
     {

@@ -116,6 +116,7 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     public RangeRequest QueryPosition()
     {
         var request = SelectNewest(Name);
+        request.Limit = QueuePosition.GetMaxKeys(Sharing);
         request.MaxCreateRevision = CreateRevision;
         request.LockName = Name;
         return request;

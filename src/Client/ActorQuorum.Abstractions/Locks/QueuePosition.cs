@@ -12,7 +12,7 @@ namespace ActorQuorum.Locks;
 /// <param name="IsComplete">Whether the waiter knows all its blockers, so that their deletions alone can admit it.</param>
 internal sealed record QueuePosition(long Revision, IReadOnlyList<ByteString> Blockers, bool IsComplete)
 {
-    /// <summary>The most keys that a waiter reads at once: its own, and the ones before it.</summary>
+    /// <summary>The most keys that the waiter for a lock reads at once: its own, and the ones before it.</summary>
     public const int MaxKeys = 100;
 
     /// <summary>
@@ -22,18 +22,21 @@ internal sealed record QueuePosition(long Revision, IReadOnlyList<ByteString> Bl
     public const int MaxLeasesAhead = 8;
 
     /// <summary>
-    /// The most slots of a semaphore whose distant waiters watch single keys, one for each slot, instead of reading the whole queue.
+    /// The most slots of a semaphore whose distant waiters watch single keys, one for each slot, instead of the whole queue.
     /// </summary>
     public const int MaxWatchedSlots = 8;
 
     public bool Admits(LockSharing sharing) => IsComplete && sharing.CountFreeSlots(Blockers) > 0;
+
+    /// <summary>Returns how many keys a waiter reads. A semaphore needs one more for each further slot, to prove that it is full.</summary>
+    public static int GetMaxKeys(LockSharing sharing) => (int)Math.Min(MaxKeys - 1L + sharing.MaxHolders, LockQueueScanner.PageKeys);
 
     /// <summary>Finds a position from the waiter's own key and the keys before it, newest first.</summary>
     /// <returns>Null if there are too few of the earlier keys, so that the queue must be scanned.</returns>
     public static QueuePosition? Read(ByteString name, LockSharing sharing, IReadOnlyList<KeyValue> keys, long revision)
     {
         if (keys.Count == 1) return new(revision, [], IsComplete: true);
-        var hasAllKeys = keys.Count < MaxKeys;
+        var hasAllKeys = keys.Count < GetMaxKeys(sharing);
         List<KeyValue> ahead = [.. keys.Skip(1).Where(key => LockWaiterKey.Matches(name, key))];
         if (sharing == LockSharing.Exclusive && ahead.Count > 0)
         {
@@ -49,7 +52,7 @@ internal sealed record QueuePosition(long Revision, IReadOnlyList<ByteString> Bl
         // The waiter is blocked while as many blockers exist as there are slots. By the time that one from the middle leaves, the queue
         // ahead is usually short enough for one read.
         var slots = sharing.MaxHolders;
-        if (slots > Math.Min(blockers.Count, MaxWatchedSlots)) return null;
+        if (slots > blockers.Count) return null;
         return new(revision, blockers.GetRange((blockers.Count - slots + 1) / 2, slots), IsComplete: false);
     }
 

@@ -70,6 +70,44 @@ public sealed class BusyLockTests : SimulatedLockTests
             responseBytes.ShouldBeLessThan(slots * 30 * QueuePosition.MaxKeys);
         });
 
+    [Theory]
+    [InlineData(QueuePosition.MaxWatchedSlots + 1)]
+    [InlineData(QueuePosition.MaxKeys + 1)]
+    public void A_distant_waiter_for_a_wide_semaphore_reads_only_nearby_keys_and_gets_any_free_slot(int slots) => Run(async () =>
+    {
+        await using var rival = new QuorumLocks(Store);
+        using var others = new CancellationTokenSource();
+        var holders = await Task.WhenAll(new int[slots].Select(_ => rival.AcquireSemaphoreAsync(Name, slots)));
+        var responseBytes = 0;
+        Gateway.ChangeResult = result =>
+        {
+            responseBytes += result.Payload.Length;
+            return result;
+        };
+        var (near, nearBytes) = await JoinBehindAsync(QueuePosition.MaxKeys);
+        var (far, farBytes) = await JoinBehindAsync(3 * QueuePosition.MaxKeys);
+        farBytes.ShouldBeLessThan(nearBytes * 11 / 10);
+        Gateway.OpenWatches.ShouldBe(1, "the waiters share the watch of the queue");
+
+        others.Cancel();
+        await PassAsync(1);
+        await holders[^1].ReleaseAsync();
+        await PassAsync(0.5);
+        (near.IsCompletedSuccessfully, far.IsCompleted).ShouldBe((true, false));
+        await holders[slots / 2].ReleaseAsync();
+        (await far).IsHeld.ShouldBeTrue();
+
+        async Task<(Task<QuorumLock> Waiter, int ResponseBytes)> JoinBehindAsync(int waiters)
+        {
+            for (var i = 0; i < waiters; i++) _ = rival.AcquireSemaphoreAsync(Name, slots, others.Token);
+            await PassAsync(0.5);
+            responseBytes = 0;
+            var waiter = Locks.AcquireSemaphoreAsync(Name, slots);
+            await PassAsync(0.5);
+            return (waiter, responseBytes);
+        }
+    });
+
     [Fact]
     public void A_distant_waiter_for_a_semaphore_is_admitted_when_any_slot_becomes_free() => Run(async () =>
     {
