@@ -82,10 +82,10 @@ internal sealed class SettingNames(JsonSettings json)
 
         var settings = new Dictionary<string, string?>(keys.Count, StringComparer.OrdinalIgnoreCase);
         var documents = new Dictionary<string, Document>(StringComparer.OrdinalIgnoreCase);
-        var sorted = keys.Keys.Order(StringComparer.OrdinalIgnoreCase).ToList();
+        var sorted = new Lazy<List<string>>(() => [.. keys.Keys.Order(StringComparer.OrdinalIgnoreCase)]);
         var beganAsArray = new Dictionary<(Bytes, long), bool>();
         var lengthBudget = MaxExpandedLength;
-        var plainTextNames = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var plainTextNames = new HashSet<string>(keys.Count, StringComparer.OrdinalIgnoreCase);
 
         // Shorter names come first, so that the key Shop/Title overrides the Title in the document Shop.
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
@@ -126,7 +126,7 @@ internal sealed class SettingNames(JsonSettings json)
             var id = (entry.Key, entry.CreateRevision);
             if (values is not null || _beganAsArray.ContainsKey(id)) beganAsArray[id] = _beganAsArray.GetValueOrDefault(id, isArray);
             if (values is not null) documents[name] = new(entry.CreateRevision, isArray, beganAsArray[id], values);
-            else if (text.Length > 0 || entry.Version > 1 || !IsFolder(name, sorted)) plainTextNames.Add(name);
+            else if (text.Length > 0 || entry.Version > 1 || !IsFolder(name, sorted.Value)) plainTextNames.Add(name);
             foreach (var value in values ?? []) settings[value.Name] = value.Value;
             if (values is null || json == JsonSettings.AsSectionsAndText) settings[name] = text;
         }
@@ -154,7 +154,8 @@ internal sealed class SettingNames(JsonSettings json)
     /// <summary>Decodes a value. A value that was stored from a file can begin with a UTF-8 or UTF-16 byte order mark.</summary>
     private static string ReadText(Bytes value)
     {
-        using var reader = new StreamReader(new MemoryStream(value.Span.ToArray()));
+        // Each change reads all values again, and the default buffers would take 3 KiB for each.
+        using var reader = new StreamReader(new MemoryStream(value.Span.ToArray()), bufferSize: 128);
         return reader.ReadToEnd().TrimStart('\uFEFF');
     }
 

@@ -35,6 +35,17 @@ public sealed class JsonSettingTests
         }
     }
 
+    [Fact]
+    public void Reading_a_short_setting_allocates_little_because_each_change_reads_all_of_them()
+    {
+        StoreEntry[] entries = [.. Enumerable.Range(0, 1000).Select(key => new StoreEntry($"Shop/{key}", "value", 1, 2, 2))];
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        new SettingNames(JsonSettings.AsSections).Read(entries, prefixBytes: 0, new HashSet<string>()).Count.ShouldBe(entries.Length);
+
+        ((GC.GetAllocatedBytesForCurrentThread() - before) / entries.Length).ShouldBeLessThan(2000);
+    }
+
     [Theory]
     [InlineData("{\"Discount\": 20", true)]
     [InlineData("\n[\r\n  { \"Discount\" 20 }]", true)]
