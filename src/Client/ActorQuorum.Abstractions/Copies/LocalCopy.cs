@@ -37,6 +37,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     private readonly QuorumStore _store;
     private readonly StoreRange _range;
     private readonly long _maxBytes;
+    private readonly Action<LocalCopyState, StoreChanges>? _onChanges;
     private readonly CancellationTokenSource _stop = new();
     private readonly TimeProvider _time = Scheduler.Time;
     private readonly Task _updateLoop;
@@ -54,6 +55,14 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     /// reports the error in <see cref="LocalCopyState.Problem"/>.
     /// </param>
     public LocalCopy(QuorumStore store, StoreRange range, long maxBytes = DefaultMaxBytes)
+        : this(store, range, maxBytes, onChanges: null)
+    {
+    }
+
+    /// <summary>
+    /// Also passes each batch of changes to <paramref name="onChanges"/> before the copy shows it, together with the state before it.
+    /// </summary>
+    internal LocalCopy(QuorumStore store, StoreRange range, long maxBytes, Action<LocalCopyState, StoreChanges>? onChanges)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(range);
@@ -61,6 +70,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         _store = store;
         _range = range;
         _maxBytes = maxBytes;
+        _onChanges = onChanges;
         _current = new(s_empty, revision: 0) { StaleSince = Scheduler.Time.GetUtcNow() };
         _updateLoop = Scheduler.Run(RunAsync);
     }
@@ -74,6 +84,8 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
             return state.IsCurrent && HasMissedTicks ? new(state.Sorted, state.Revision) { StaleSince = _time.GetUtcNow() } : state;
         }
     }
+
+    internal static IComparer<Bytes> KeyOrder => s_empty.KeyComparer;
 
     private bool HasMissedTicks => _time.GetElapsedTime(Volatile.Read(ref _tickedAt)) > s_maxTickGap;
 
@@ -228,6 +240,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         }
 
         ThrowIfTooLarge(_sizeBytes);
+        _onChanges?.Invoke(Current, changes);
         return entries.ToImmutable();
     }
 

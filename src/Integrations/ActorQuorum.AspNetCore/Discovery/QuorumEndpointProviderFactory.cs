@@ -24,15 +24,15 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
     private readonly ILogger _log;
     private readonly KnownReplicas _known = new();
     private readonly ITimer _graceTimer;
-    private volatile CancellationTokenSource _changed = new();
 
     public QuorumEndpointProviderFactory(QuorumStore store, IOptions<ServiceDiscoveryOptions> options, ILogger log)
     {
-        _copy = new(store, StoreRange.StartingWith(ServiceKeys.Root));
         _options = options.Value;
         _log = log;
-        _graceTimer = Scheduler.Time.CreateTimer(_ => _ = UpdateAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _ = Task.Run(FollowAsync);
+        _graceTimer = Scheduler.Time.CreateTimer(
+            _ => Update(_copy!.Current, changes: null), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _copy = new(store, StoreRange.StartingWith(ServiceKeys.Root), LocalCopy.DefaultMaxBytes, Update);
+        _ = Task.Run(LogProblemsAsync);
     }
 
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
@@ -42,7 +42,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
         return provider is not null;
     }
 
-    public List<Uri> ListReplicas(string name) => ServiceKeys.IsName(name) ? _known.Find(_copy, ServiceKeys.GetPrefix(name)) : [];
+    public List<Uri> ListReplicas(string name) => ServiceKeys.IsName(name) ? _known.Find(ServiceKeys.GetPrefix(name)).Addresses : [];
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -54,7 +54,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
         _graceTimer.Dispose();
     }
 
-    private async Task FollowAsync()
+    private async Task LogProblemsAsync()
     {
         var hadProblem = false;
         await foreach (var state in _copy.FollowAsync().ConfigureAwait(false))
@@ -67,23 +67,19 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
             }
 
             hadProblem = state.Problem is not null;
-            await UpdateAsync().ConfigureAwait(false);
         }
     }
 
-    private async Task UpdateAsync()
+    private void Update(LocalCopyState state, StoreChanges? changes)
     {
         // While a service without registrations keeps its previous addresses, poll for the end of that grace period.
-        if (_known.Update(_copy)) _graceTimer.Change(KnownReplicas.Grace / 6, Timeout.InfiniteTimeSpan);
-
-        // The source is not disposed, because resolved endpoints still use its token.
-        await Interlocked.Exchange(ref _changed, new()).CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_known.Update(state, changes)) _graceTimer.Change(KnownReplicas.Grace / 6, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Returns a service's addresses for the first of the requested schemes that any replica offers.</summary>
-    private List<Uri> Find(string prefix, IReadOnlyList<string> schemes)
+    /// <summary>Selects the addresses for the first of the requested schemes that any replica offers.</summary>
+    private List<Uri> Select(List<Uri> addresses, IReadOnlyList<string> schemes)
     {
-        var allowed = _known.Find(_copy, prefix)
+        var allowed = addresses
             .Where(url => _options.AllowAllSchemes || _options.AllowedSchemes.Contains(url.Scheme, StringComparer.OrdinalIgnoreCase))
             .ToList();
         return schemes.Count == 0
@@ -101,8 +97,9 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
             // Ignore a failed first read, because the other providers may still resolve the name.
             Task loading = owner._copy.LoadAsync(patience: default, cancellationToken);
             await loading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            endpoints.AddChangeToken(new CancellationChangeToken(owner._changed.Token));
-            foreach (var url in owner.Find(prefix, schemes))
+            var (addresses, changed) = owner._known.Find(prefix);
+            endpoints.AddChangeToken(new CancellationChangeToken(changed));
+            foreach (var url in owner.Select(addresses, schemes))
             {
                 var endpoint = ServiceEndpoint.Create(new UriEndPoint(url));
                 endpoint.Features.Set<IServiceEndpointProvider>(this);

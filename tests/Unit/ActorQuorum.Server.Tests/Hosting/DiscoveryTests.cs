@@ -180,6 +180,25 @@ public sealed class DiscoveryTests
     }
 
     [Fact]
+    public async Task A_change_of_one_service_neither_reads_nor_resolves_the_others_again()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await using var app = await StartShopAsync(served.Connection, s_lasting);
+        await WaitForAsync(app, "http://shop", app.Urls.Single());
+        var (known, store) = (app.Get<QuorumEndpointProviderFactory>(), app.Get<QuorumStore>());
+        var replicas = known.ListReplicas("shop");
+        var resolved = await app.Get<ServiceEndpointResolver>().GetEndpointsAsync("http://shop", default);
+
+        await store.PutAsync("services/other/1", app.Urls.Single());
+        await Eventually.ShouldBeAsync(() => known.ListReplicas("other").Count == 1, "the new service is known");
+        await store.DeleteAsync("services/other/1");
+        await Eventually.ShouldBeAsync(() => known.ListReplicas("other").Count == 0, "the service has left");
+
+        known.ListReplicas("shop").ShouldBeSameAs(replicas);
+        resolved.ChangeToken.HasChanged.ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task The_list_is_read_before_the_first_call()
     {
         await using var fixture = await ServerFixture.OpenAsync();
