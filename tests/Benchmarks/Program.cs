@@ -34,9 +34,10 @@ const string Usage = """
                            fills a store with values of BYTES bytes; its memory, disk, pauses and restart at each number of keys.
                            "load" compares random requests with a small store, and "against" runs another aq beside it.
                            "sweep" deletes keys at the end, and measures the room that rewriting the index takes
-      scale [aq=PATH] [only=REGEX] [rounds=N] [no-etcd]
+      scale [aq=PATH] [only=REGEX] [rounds=N] [times=N] [no-etcd]
                            each feature through each interface, at a usual size and at ten times that, and beside the etcd that the
-                           environment variable ETCD names. "only" selects rows by "CASE INTERFACE", as in "only=^lock.* grpc"
+                           environment variable ETCD names. "only" selects rows by "CASE INTERFACE", as in "only=^lock.* grpc".
+                           "rounds" prints the medians of N rounds, and "times" multiplies the sizes
       clusters ROUNDS [AQ] the events that one and four clusters hold, and the pause of actors whose slices move
       client               100,000 watches and 20,000 live queries on one client, and a setting for ten replicas
       queries [AQ]         only those live queries

@@ -29,6 +29,9 @@ internal sealed class ScaleBenchmark(string[] options)
 
     private int Rounds => int.Parse(GetOption("rounds=") ?? "1", CultureInfo.InvariantCulture);
 
+    /// <summary>Multiplies the usual sizes, to tell a cost that keeps growing from one that rises once at some threshold.</summary>
+    private int Times => int.Parse(GetOption("times=") ?? "1", CultureInfo.InvariantCulture);
+
     /// <summary>Returns the exit code, which is 1 if a case has failed on ActorQuorum.</summary>
     public async Task<int> RunAsync()
     {
@@ -42,7 +45,7 @@ internal sealed class ScaleBenchmark(string[] options)
         {
             foreach (var via in Enum.GetValues<Via>().Where(via => BitOperations.IsPow2((int)via) && scaleCase.Interfaces.HasFlag(via)))
                 if (filter.IsMatch($"{scaleCase.Name} {GetName(via)}"))
-                    await PrintRowAsync(scaleCase, via);
+                    await PrintRowAsync(scaleCase with { Size = scaleCase.Size * Times }, via);
         }
 
         return _hasFailed ? 1 : 0;
@@ -55,9 +58,10 @@ internal sealed class ScaleBenchmark(string[] options)
         using var timeLimit = new CancellationTokenSource(s_timeLimit);
         try
         {
-            await using (var warmUp = new Trial(target, Math.Max(1, scaleCase.Size / Factor), timeLimit.Token) { Requests = 100 })
+            var tinySize = Math.Max(1, scaleCase.Size / Factor);
+            await using (var warmUp = new Trial(target, tinySize, timeLimit.Token) { IsWarmUp = true })
                 await scaleCase.RunAsync(warmUp).WaitAsync(timeLimit.Token);
-            await using var trial = new Trial(target, size, timeLimit.Token) { Repeats = scaleCase.Size * Factor / size };
+            await using var trial = new Trial(target, size, timeLimit.Token);
             await scaleCase.RunAsync(trial).WaitAsync(timeLimit.Token);
             return new(trial.Cost ?? throw new InvalidOperationException("the case has measured nothing"), Failure: null);
         }

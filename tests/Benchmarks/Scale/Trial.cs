@@ -17,7 +17,9 @@ internal sealed record ItemCost(double Elapsed, double? ServerCpu, double? Calle
 internal sealed class Trial(Target target, int size, CancellationToken timeLimit) : IAsyncDisposable
 {
     private const int Callers = 32;
+    private const int Samples = 1 << 16;
     private const int KeysPerTransaction = 100;
+    private static readonly TimeSpan s_duration = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan s_quietPeriod = TimeSpan.FromMilliseconds(20);
 
     private readonly CancellationTokenSource _ended = CancellationTokenSource.CreateLinkedTokenSource(timeLimit);
@@ -29,11 +31,8 @@ internal sealed class Trial(Target target, int size, CancellationToken timeLimit
 
     public Target Target => target;
 
-    /// <summary>The number of requests for a case whose single request should cost the same at any size.</summary>
-    public int Requests { get; init; } = 1500;
-
-    /// <summary>How often <see cref="RepeatAsync"/> does its work, so that both sizes measure the same number of items.</summary>
-    public int Repeats { get; init; } = 1;
+    /// <summary>Whether the trial only gets the code compiled and loaded, so that it neither repeats work nor waits for quiet.</summary>
+    public bool IsWarmUp { get; init; }
 
     /// <summary>Cancelled at the time limit, and when the trial ends.</summary>
     public CancellationToken Ended => field == default ? field = _ended.Token : field;
@@ -93,9 +92,6 @@ internal sealed class Trial(Target target, int size, CancellationToken timeLimit
 
     public string CreateValue() => Random.GetHexString(Random.Next(20, 180));
 
-    /// <summary>Picks <see cref="Requests"/> items at random.</summary>
-    public T[] Pick<T>(T[] items) => Random.GetItems(items, Requests);
-
     /// <summary>Stores <see cref="Size"/> new keys, and returns them.</summary>
     public Task<string[]> FillAsync(long lease = 0) => FillAsync(CreateKeys(size), CreateValue, lease);
 
@@ -133,25 +129,59 @@ internal sealed class Trial(Target target, int size, CancellationToken timeLimit
     public Task MeasureEachAsync<T>(T[] items, Func<T, Task> call, int callers = Callers) =>
         MeasureAsync(items.Length, () => ForEachAsync(items, call, callers));
 
-    /// <summary>Measures work that handles <see cref="Size"/> items and can be done again, such as a read.</summary>
-    public Task RepeatAsync(Func<Task> work) => MeasureAsync(size * Repeats, () => ForEachAsync(new int[Repeats], _ => work(), callers: 1));
-
-    public async Task MeasureAsync(int items, Func<Task> work)
+    /// <summary>Measures calls for items that are picked at random.</summary>
+    public Task SampleAsync<T>(T[] items, Func<T, Task> call, int callers = Callers)
     {
-        await WaitUntilQuietAsync();
-        var (start, server, caller) = (Stopwatch.GetTimestamp(), ReadServerCpu(), ReadCallerCpu());
-        await work();
-        Cost = new(
-            Stopwatch.GetElapsedTime(start).TotalMicroseconds / items,
-            (ReadServerCpu() - server)?.TotalMicroseconds / items,
-            (ReadCallerCpu() - caller)?.TotalMicroseconds / items);
+        var (picked, next) = (Random.GetItems(items, Samples), -1);
+        return RepeatAsync(() => call(picked[Interlocked.Increment(ref next) % Samples]), itemsEach: 1, callers);
     }
+
+    /// <summary>Measures work that can be done again, such as a read. By default, each run handles <see cref="Size"/> items.</summary>
+    public async Task RepeatAsync(Func<Task> work, int? itemsEach = null, int callers = 1)
+    {
+        // The next garbage collection moves everything that the set-up has stored, so provoke it before the measurement.
+        if (!IsWarmUp) await RunForAsync(s_duration / 2);
+        await MeasureAsync(async () => await RunForAsync(IsWarmUp ? TimeSpan.Zero : s_duration) * (itemsEach ?? size));
+
+        async Task<long> RunForAsync(TimeSpan duration)
+        {
+            var (clock, runs) = (Stopwatch.StartNew(), 0L);
+            await Task.WhenAll(new int[callers].Select(async _ =>
+            {
+                do
+                {
+                    await work();
+                    Interlocked.Increment(ref runs);
+                }
+                while (clock.Elapsed < duration);
+            }));
+            return runs;
+        }
+    }
+
+    /// <summary>Measures work that is done once.</summary>
+    public Task MeasureAsync(int items, Func<Task> work) => MeasureAsync(async () =>
+    {
+        await work();
+        return items;
+    });
 
     public async ValueTask DisposeAsync()
     {
         await _ended.CancelAsync();
         lock (_owned) _owned.AsEnumerable().Reverse().ToList().ForEach(resource => resource.Dispose());
         _ended.Dispose();
+    }
+
+    private async Task MeasureAsync(Func<Task<long>> work)
+    {
+        if (!IsWarmUp) await WaitUntilQuietAsync();
+        var (start, server, caller) = (Stopwatch.GetTimestamp(), ReadServerCpu(), ReadCallerCpu());
+        var items = await work();
+        Cost = new(
+            Stopwatch.GetElapsedTime(start).TotalMicroseconds / items,
+            (ReadServerCpu() - server)?.TotalMicroseconds / items,
+            (ReadCallerCpu() - caller)?.TotalMicroseconds / items);
     }
 
     private TimeSpan? ReadServerCpu() => Via == Via.Embedded ? null : CpuClock.Read(target.ProcessId);

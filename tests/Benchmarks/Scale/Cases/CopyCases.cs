@@ -13,7 +13,6 @@ namespace ActorQuorum.Benchmarks.Scale.Cases;
 /// </summary>
 internal static class CopyCases
 {
-    private const int Changes = 100;
     private const int ReplicasPerService = 5;
 
     public static ScaleCase[] All { get; } =
@@ -88,7 +87,7 @@ internal static class CopyCases
         (ConfigurationRoot)new ConfigurationBuilder().AddQuorum(trial.Store, trial.Prefix, JsonSettings.AsSections).Build();
 
     private static Task MeasureChangesAsync(Trial trial, string[] keys, Func<string, Task> change) =>
-        trial.MeasureEachAsync(trial.Random.GetItems(keys, Changes), change, callers: 1);
+        trial.SampleAsync(keys, change, callers: 1);
 
     private static async Task PutAndWaitAsync(Trial trial, string key, string value, IChangeToken token)
     {

@@ -81,13 +81,13 @@ internal static class JournalCases
         Create("beside-projections", 20, Via.Client, async trial =>
         {
             var host = await StartProjectionsAsync(trial);
-            await trial.MeasureEachAsync(trial.Pick(trial.CreateKeys(100)), key => trial.Store.PutAsync(key, key), callers: 4);
+            await trial.SampleAsync(trial.CreateKeys(100), key => trial.Store.PutAsync(key, key), callers: 4);
             await host.StopAsync();
         }),
         Create("journal-beside-projections", 20, Via.Client, async trial =>
         {
             var host = await StartProjectionsAsync(trial);
-            var (system, events) = (host.Services.GetRequiredService<ActorSystem>(), trial.Requests / 10);
+            var (system, events) = (host.Services.GetRequiredService<ActorSystem>(), trial.IsWarmUp ? 1 : 300);
             await trial.MeasureAsync(
                 4 * events, () => Task.WhenAll(trial.CreateKeys(4).Select(id => JournalBenchmark.PersistAsync(system, id, events))));
             await host.StopAsync();

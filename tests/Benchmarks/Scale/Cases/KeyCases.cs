@@ -15,13 +15,13 @@ internal static class KeyCases
     public static ScaleCase[] All { get; } =
     [
         new("put", Keys, Via.DotNet, async trial =>
-            await trial.MeasureEachAsync(trial.Pick(await trial.FillAsync()), key => trial.Store.PutAsync(key, key))),
+            await trial.SampleAsync(await trial.FillAsync(), key => trial.Store.PutAsync(key, key))),
         new("put", Keys, Via.Wire, async trial =>
-            await trial.MeasureEachAsync(trial.Pick(await trial.FillAsync()), key => PutAsync(trial.KV, key))),
+            await trial.SampleAsync(await trial.FillAsync(), key => PutAsync(trial.KV, key))),
         new("get", Keys, Via.DotNet, async trial =>
-            await trial.MeasureEachAsync(trial.Pick(await trial.FillAsync()), key => trial.Store.GetAsync(key))),
+            await trial.SampleAsync(await trial.FillAsync(), key => trial.Store.GetAsync(key))),
         new("get", Keys, Via.Wire, async trial =>
-            await trial.MeasureEachAsync(trial.Pick(await trial.FillAsync()), key => GetAsync(trial.KV, key))),
+            await trial.SampleAsync(await trial.FillAsync(), key => GetAsync(trial.KV, key))),
         ReadAll("range", Via.DotNet, async trial => await trial.Store.ReadAllAsync(trial.AllKeys).CountAsync()),
         ReadAll("range", Via.Wire, async trial => (await trial.KV.RangeAsync(Select(trial.AllKeys))).Kvs.Count),
         ReadAll("range-sorted", Via.Grpc, async trial =>
@@ -39,14 +39,14 @@ internal static class KeyCases
             await trial.RepeatAsync(async () => Check((await trial.KV.RangeAsync(request)).Kvs.Count, trial.Size));
         }),
         new("range-page", Keys, Via.Grpc, async trial =>
-            await trial.MeasureEachAsync(trial.Pick(await trial.FillAsync())[..100], async key =>
+            await trial.SampleAsync(await trial.FillAsync(), async key =>
             {
                 var request = Select(StoreRange.From(key));
                 request.Limit = 20;
                 await trial.KV.RangeAsync(request);
             })),
         new("count", Keys, Via.DotNet, async trial =>
-            await trial.MeasureEachAsync(trial.Pick(await trial.FillAsync()), key => trial.Store.CountAsync(StoreRange.From(key)))),
+            await trial.SampleAsync(await trial.FillAsync(), key => trial.Store.CountAsync(StoreRange.From(key)))),
         new("delete-range", Keys, Via.DotNet, async trial =>
         {
             await trial.FillAsync();
@@ -63,7 +63,7 @@ internal static class KeyCases
         {
             await trial.FillAsync();
             await trial.Store.DeleteAsync(trial.AllKeys);
-            await trial.MeasureEachAsync(new int[trial.Requests / 5], async _ => await trial.KV.RangeAsync(Select(trial.AllKeys)));
+            await trial.RepeatAsync(async () => await trial.KV.RangeAsync(Select(trial.AllKeys)), itemsEach: 1, callers: 8);
         }),
         new("txn", 12, Via.DotNet, trial => MeasureTransactionsAsync(trial, keys =>
             trial.Store.CommitAsync(keys.Aggregate(new StoreTransaction(), (writes, key) => writes.WhenMissing(key).Put(key, key))))),
@@ -113,7 +113,7 @@ internal static class KeyCases
 
     private static Task MeasureTransactionsAsync(Trial trial, Func<string[], Task> commit)
     {
-        var keys = trial.CreateKeys(trial.Requests * 4);
+        var keys = trial.CreateKeys(trial.IsWarmUp ? 10 : 12_000);
         return trial.MeasureAsync(keys.Length, () => trial.ForEachAsync(keys.Chunk(trial.Size), commit));
     }
 }

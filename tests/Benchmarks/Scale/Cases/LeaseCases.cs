@@ -17,12 +17,12 @@ internal static class LeaseCases
         new("lease-grant", Leases, Via.Wire, trial => trial.MeasureEachAsync(
             new int[trial.Size], async _ => await trial.Leases.LeaseGrantAsync(new() { TTL = (long)s_longTtl.TotalSeconds }))),
         new("lease-keep-alive", Leases, Via.DotNet, async trial =>
-            await trial.MeasureEachAsync(trial.Pick(await GrantAsync(trial)), id => trial.Store.Leases.KeepAliveAsync(id))),
+            await trial.SampleAsync(await GrantAsync(trial), id => trial.Store.Leases.KeepAliveAsync(id))),
         new("lease-keep-alive", Leases, Via.Grpc, async trial =>
         {
-            var ids = trial.Pick(await GrantAsync(trial));
+            var ids = await GrantAsync(trial);
             using var call = trial.Leases.LeaseKeepAlive();
-            await trial.MeasureAsync(ids.Length, async () =>
+            await trial.RepeatAsync(async () =>
             {
                 var renewed = call.ResponseStream.ReadAllAsync().Take(ids.Length).CountAsync(response => response.TTL > 0);
                 foreach (var id in ids) await call.RequestStream.WriteAsync(new() { ID = id });

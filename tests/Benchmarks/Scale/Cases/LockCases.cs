@@ -47,7 +47,7 @@ internal static class LockCases
         {
             await trial.FillAsync();
             await using var locks = new QuorumLocks(trial.Store);
-            await trial.MeasureEachAsync(new int[50], async _ => await (await locks.AcquireAsync(trial.Name)).ReleaseAsync(), callers: 1);
+            await trial.RepeatAsync(async () => await (await locks.AcquireAsync(trial.Name)).ReleaseAsync(), itemsEach: 1);
         }),
         LeasedQueue("lock-service", Via.Wire, async (trial, lease) =>
         {

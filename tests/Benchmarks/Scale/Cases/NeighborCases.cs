@@ -41,8 +41,9 @@ internal static class NeighborCases
     /// <summary>An item is a put and a get. There are few callers, so that a cost for each group commit shows too.</summary>
     public static async Task MeasurePutsAndGetsAsync(Trial trial, KV.KVClient client, string[] keys)
     {
-        await KeyCases.PutAsync(client, keys[0]);
-        await trial.MeasureEachAsync(trial.Pick(keys)[..(trial.Requests / 2)], PutAndGetAsync, callers: 4);
+        // The first request opens the connection, and may have to log in.
+        await PutAndGetAsync(keys[0]);
+        await trial.SampleAsync(keys, PutAndGetAsync, callers: 4);
 
         async Task PutAndGetAsync(string key)
         {

@@ -40,7 +40,7 @@ internal static class PageCases
         new("page-leases", 500, Via.Page, async trial =>
         {
             await LeaseCases.GrantWithKeysAsync(trial);
-            await MeasureRefreshesAsync(trial, () => ReadLeasesAsync(trial), refreshes: 5);
+            await MeasureRefreshesAsync(trial, () => ReadLeasesAsync(trial));
         }),
         new("page-locks", 200, Via.Page, async trial =>
         {
@@ -68,8 +68,7 @@ internal static class PageCases
         }),
     ];
 
-    private static Task MeasureRefreshesAsync(Trial trial, Func<Task> refresh, int refreshes = 50) =>
-        trial.MeasureEachAsync(new int[refreshes], _ => refresh(), callers: 1);
+    private static Task MeasureRefreshesAsync(Trial trial, Func<Task> refresh) => trial.RepeatAsync(refresh, itemsEach: 1);
 
     private static async Task ReadLeasesAsync(Trial trial) => await trial.ForEachAsync(
         (await trial.Leases.LeaseLeasesAsync(new())).Leases.Take(PageSize),

@@ -10,7 +10,7 @@ namespace ActorQuorum.Benchmarks.Scale.Cases;
 /// <summary>Users, roles and logins, with authentication enabled. The size is the number of whatever the case names.</summary>
 internal static class UserCases
 {
-    private const int Count = 200;
+    private const int Count = 150;
     private const string Root = "root";
     private const string Password = "benchmark";
 
@@ -21,10 +21,11 @@ internal static class UserCases
         AsRoot("auth-grant-permissions", Count, (trial, auth) => trial.MeasureAsync(trial.Size, () => AddPermissionsAsync(trial, auth))),
         AsRoot("auth-grant-roles", Count, async (trial, auth) => await trial.MeasureEachAsync(
             await AddRolesAsync(trial, auth), async role => await auth.UserGrantRoleAsync(new() { User = trial.Name, Role = role }))),
-        AsRoot("auth-delete-roles", Count, async (trial, auth) =>
+        AsRoot("auth-delete-role", Count, async (trial, auth) =>
         {
+            var roles = await AddRolesAsync(trial, auth);
             await AddUsersAsync(trial, auth);
-            await trial.MeasureEachAsync(await AddRolesAsync(trial, auth), async role => await auth.RoleDeleteAsync(new() { Role = role }));
+            await trial.MeasureEachAsync([.. roles.Take(100)], async role => await auth.RoleDeleteAsync(new() { Role = role }));
         }),
         AsRoot("auth-list-users", Count, async (trial, auth) =>
         {
@@ -48,14 +49,16 @@ internal static class UserCases
             });
             await NeighborCases.MeasurePutsAndGetsAsync(trial, LogIn(trial, trial.Name).KV, keys);
         }),
-        AsRoot("auth-logins", 4, (trial, _) => trial.MeasureEachAsync(new int[trial.Size], _ => LogInAsync(trial, trial.Name, Password))),
+
+        // The size is the number of replicas that log in at once, with a password that the node has already verified.
+        AsRoot("auth-logins", 3, (trial, _) => trial.MeasureEachAsync(new int[trial.Size], _ => LogInAsync(trial, Root, Password))),
 
         // The size is the number of replicas that retry an old password once a second. An item is a login of another user.
         AsRoot("auth-beside-stale-logins", 4, async (trial, _) =>
         {
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(trial.Ended);
             var replicas = Task.WhenAll(new int[trial.Size].Select(_ => RetryOldPasswordAsync(trial, stop.Token)));
-            await trial.MeasureEachAsync(new int[3], _ => LogInAsync(trial, Root, Password), callers: 1);
+            await trial.MeasureEachAsync(new int[2], _ => LogInAsync(trial, Root, Password), callers: 1);
             await stop.CancelAsync();
             await replicas;
         }),
