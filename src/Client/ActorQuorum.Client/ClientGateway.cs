@@ -14,27 +14,13 @@ namespace ActorQuorum.Client;
 
 /// <summary>
 /// The remote <see cref="IStoreGateway"/> behind a <see cref="QuorumClient"/>: sends the store's commands and queries over etcd's gRPC API.
-/// The commands already contain etcd's messages, so this class selects the gRPC method and the retry rules, and translates responses and
-/// failures. The <see cref="Session"/> handles endpoints and failover.
+/// A <see cref="StoreRequest"/> contains etcd's message, so this class only selects the gRPC method and the retry rules, and translates
+/// responses and failures. The <see cref="Session"/> handles endpoints and failover.
 /// </summary>
 internal sealed class ClientGateway : IStoreGateway
 {
     /// <summary>The largest write that may be hedged, which means sent again while its first attempt is still pending.</summary>
     private const int MaxHedgedWriteBytes = 64 << 10;
-
-    private static readonly Method<ByteString, ByteString> s_put = EtcdMethods.Encoded("KV", "Put");
-    private static readonly Method<ByteString, ByteString> s_deleteRange = EtcdMethods.Encoded("KV", "DeleteRange");
-    private static readonly Method<ByteString, ByteString> s_txn = EtcdMethods.Encoded("KV", "Txn");
-    private static readonly Method<ByteString, ByteString> s_compact = EtcdMethods.Encoded("KV", "Compact");
-    private static readonly Method<ByteString, ByteString> s_range = EtcdMethods.Encoded("KV", "Range");
-    private static readonly Method<ByteString, ByteString> s_grant = EtcdMethods.Encoded("Lease", "LeaseGrant");
-    private static readonly Method<ByteString, ByteString> s_revoke = EtcdMethods.Encoded("Lease", "LeaseRevoke");
-    private static readonly Method<ByteString, ByteString> s_timeToLive = EtcdMethods.Encoded("Lease", "LeaseTimeToLive");
-    private static readonly Method<ByteString, ByteString> s_leases = EtcdMethods.Encoded("Lease", "LeaseLeases");
-
-    // Encodes RangeRequest.serializable = true (field 7). It can be appended to a request, because in protobuf the last value of a field
-    // wins.
-    private static readonly byte[] s_serializable = [7 << 3, 1];
 
     // Every response has its header in field 1, and this message has no other fields.
     private static readonly MessageParser<LeaseRevokeResponse> s_headerParser = LeaseRevokeResponse.Parser.WithDiscardUnknownFields(true);
@@ -85,21 +71,17 @@ internal sealed class ClientGateway : IStoreGateway
     /// <summary>Sends a lease query without using the thread pool, so that it works while the pool is starved.</summary>
     public void QueryWithoutPool(UrgentQuery query) => _urgent.Start(query);
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+    public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
         _startRevisions.HasWaiting ? WriteAfterWatchesAsync(command, cancellationToken) : WriteAsync(command, cancellationToken);
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
-    {
-        var (kind, request) = DecodeCommand(query);
-        return kind switch
+    public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
+        query.Kind switch
         {
-            CommandKind.Range => RangeAsync(query, request, consistency, cancellationToken),
-            CommandKind.LeaseKeepAlive => KeepAliveAsync(query, request, cancellationToken),
-            CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys => TimeToLiveAsync(query, request, cancellationToken),
-            CommandKind.Leases => SendAsync(s_leases, query, request, cancellationToken),
-            _ => throw new NotSupportedException($"a client cannot send a query of the kind {kind}; use a node in this process"),
+            CommandKind.Range => RangeAsync(query, consistency, cancellationToken),
+            CommandKind.LeaseKeepAlive => KeepAliveAsync(query, cancellationToken),
+            CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys => TimeToLiveAsync(query, cancellationToken),
+            _ => SendAsync(query, cancellationToken),
         };
-    }
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         _watches.ReadAsync(keys, fromRevision, WatchKind.Ordinary, _startRevisions, cancellationToken);
@@ -112,46 +94,31 @@ internal sealed class ClientGateway : IStoreGateway
     /// Delays a write until the watches that were started "from now" have fetched their start revision. Otherwise a caller that starts a
     /// watch and then writes could miss its own write.
     /// </summary>
-    private async Task<CommandResult> WriteAfterWatchesAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    private async Task<CommandResult> WriteAfterWatchesAsync(StoreRequest command, CancellationToken cancellationToken)
     {
-        var (kind, request) = DecodeCommand(command);
-        await _startRevisions.WaitForAsync(new(kind, request.Span)).WaitAsync(s_maxWaitForWatches, Scheduler.Time, cancellationToken)
-            .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await _startRevisions.WaitForAsync(new(command.Kind, command.Message.Span))
+            .WaitAsync(s_maxWaitForWatches, Scheduler.Time, cancellationToken).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         return await WriteAsync(command, cancellationToken).AnyContext();
     }
 
-    private Task<CommandResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    private Task<CommandResult> WriteAsync(StoreRequest command, CancellationToken cancellationToken)
     {
-        var (kind, request) = DecodeCommand(command);
-        var (key, message) = (WriteEnvelope.Open(command, out _).Key, UnsafeByteOperations.UnsafeWrap(request));
+        var kind = command.Kind;
         var isJournal = Command.IsForJournal(kind);
-        var method = kind switch
-        {
-            CommandKind.Process => EtcdMethods.Process,
-            CommandKind.Append => EtcdMethods.Append,
-            CommandKind.DeleteEvents => EtcdMethods.DeleteEvents,
-                CommandKind.MapJournal => EtcdMethods.MapJournal,
-            CommandKind.PurgeJournal => EtcdMethods.PurgeJournal,
-            CommandKind.NoteDelete => EtcdMethods.NoteDelete,
-            CommandKind.ChangeJournal => EtcdMethods.ChangeJournal,
-            CommandKind.Put => s_put,
-            CommandKind.DeleteRange => s_deleteRange,
-            CommandKind.Txn => s_txn,
-            CommandKind.Compact => s_compact,
-            CommandKind.LeaseGrant => s_grant,
-            CommandKind.LeaseRevoke => s_revoke,
-            _ => throw new NotSupportedException($"a client cannot send a command of the kind {kind}; use a node in this process"),
-        };
-        var rules = CallRules.Write(_timeout, message.Length <= MaxHedgedWriteBytes ? Supervision.Hedges : Supervision.FailsOver) with
+        var supervision = command.Message.Length <= MaxHedgedWriteBytes ? Supervision.Hedges : Supervision.FailsOver;
+        var rules = CallRules.Write(_timeout, supervision) with
         {
             IsNewMethod = isJournal, HasEncodedHeader = !isJournal && kind != CommandKind.Process,
-            IdempotencyKey = isJournal || key.IsEmpty ? null : key.ToArray(),
+            IdempotencyKey = command.IdempotencyKey,
         };
         var floor = _session.Rollbacks.GetFloor();
-        var writing = _session.Runner.CallAsync(new RawCall(kind, method, message), rules, cancellationToken);
+        var writing = _session.Runner.CallAsync(ToCall(command), rules, cancellationToken);
         var parse = isJournal ? ParseJournalResponse : kind == CommandKind.Process ? ParseProcessResponse : _parseResponse;
         return CompleteCallAsync(writing, parse, command, isWrite: true, floor);
     }
+
+    private static RawCall ToCall(StoreRequest request) =>
+        new(request.Kind, EtcdMethods.For(request.Kind), UnsafeByteOperations.UnsafeWrap(request.Message));
 
     /// <summary>Despite its name, the field <c>Refused</c> holds the result of any journal command.</summary>
     private static CommandResult ParseJournalResponse(ByteString response) =>
@@ -169,7 +136,7 @@ internal sealed class ClientGateway : IStoreGateway
         var first = new RangeRequest { Key = UnsafeByteOperations.UnsafeWrap(keys.Start), CountOnly = true };
         try
         {
-            var now = await QueryAsync(Command.Encode(CommandKind.Range, first), Consistency.Linearizable, default).AnyContext();
+            var now = await RangeAsync(new(CommandKind.Range, first), Consistency.Linearizable, default).AnyContext();
             return QuorumStore.EnsureSuccess(now).Revision;
         }
         catch (QuorumException e) when (e.InnerException is ObjectDisposedException)
@@ -179,18 +146,12 @@ internal sealed class ClientGateway : IStoreGateway
         }
     }
 
-    private CommandResult ExplainDenial(CommandResult result, ReadOnlyMemory<byte> command)
+    private CommandResult ExplainDenial(CommandResult result, StoreRequest request)
     {
         if (result.ErrorCode is not (ErrorCode.Denied or ErrorCode.LoginFailed or ErrorCode.NoUser)) return result;
-        var (kind, request) = DecodeCommand(command);
-        return result with { Error = AuthErrorMessages.Explain(
-            result.Error!, _session.Current.Login?.Name, AuthErrorMessages.Describe(kind, request.Span)) };
+        var action = AuthErrorMessages.Describe(request.Kind, request.Message.Span);
+        return result with { Error = AuthErrorMessages.Explain(result.Error!, _session.Current.Login?.Name, action) };
     }
-
-    private static (CommandKind Kind, ReadOnlyMemory<byte> Request) DecodeCommand(ReadOnlyMemory<byte> command) =>
-        Command.TryDecode(command, out var kind, out var request)
-            ? (kind, request)
-            : throw new ArgumentException("This is not a command of the key-value store.", nameof(command));
 
     private static CommandResult NoSuchLease(long revision) => new((int)StatusCode.NotFound, EtcdErrors.NoSuchLease, revision, default);
 
@@ -211,21 +172,20 @@ internal sealed class ClientGateway : IStoreGateway
         if (_session.Endpoints is [var only]) only.Health.OnResponseFrom(header.MemberId);
     }
 
-    private Task<CommandResult> SendAsync(
-        Method<ByteString, ByteString> method, ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request,
-        CancellationToken cancellationToken) =>
-        CallAsync(
-            (endpoint, options) => endpoint.Calls.AsyncUnaryCall(method, null, options, UnsafeByteOperations.UnsafeWrap(request)),
-            _parseResponse, query, cancellationToken);
+    private Task<CommandResult> SendAsync(StoreRequest query, CancellationToken cancellationToken)
+    {
+        var call = ToCall(query);
+        return CallAsync(
+            (endpoint, options) => endpoint.Calls.AsyncUnaryCall(call.Method, null, options, call.Request), _parseResponse, query,
+            cancellationToken);
+    }
 
-    private Task<CommandResult> RangeAsync(
-        ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request, Consistency consistency, CancellationToken cancellationToken)
+    private Task<CommandResult> RangeAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
     {
         var needsLeader = consistency != Consistency.Serializable;
-        var message = UnsafeByteOperations.UnsafeWrap(needsLeader ? request : (byte[])[.. request.Span, .. s_serializable]);
         var rules = CallRules.Read(_timeout, Supervision.Hedges) with { NeedsLeader = needsLeader, HasEncodedHeader = true };
         var floor = _session.Rollbacks.GetFloor();
-        var reading = _session.Runner.CallAsync(new RawCall(CommandKind.Range, s_range, message), rules, cancellationToken);
+        var reading = _session.Runner.CallAsync(ToCall(query), rules, cancellationToken);
 
         // A serializable read may legitimately return an old revision, so it gets a floor of 0, which disables the rollback detection.
         return needsLeader
@@ -233,10 +193,9 @@ internal sealed class ClientGateway : IStoreGateway
             : CompleteCallAsync(reading, _parseResponse, query, isWrite: false, floor with { Revision = 0 });
     }
 
-    private Task<CommandResult> KeepAliveAsync(
-        ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
+    private Task<CommandResult> KeepAliveAsync(StoreRequest query, CancellationToken cancellationToken)
     {
-        var id = LeaseKeepAliveRequest.Parser.ParseFrom(request.Span).ID;
+        var id = LeaseKeepAliveRequest.Parser.ParseFrom(query.Message.Span).ID;
         return CallAsync(
             (endpoint, options) => EtcdMethods.KeepAlive(endpoint.Calls, id, options),
             renewed => renewed.TTL > 0
@@ -245,15 +204,14 @@ internal sealed class ClientGateway : IStoreGateway
             query, cancellationToken);
     }
 
-    private async Task<CommandResult> TimeToLiveAsync(
-        ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
+    private async Task<CommandResult> TimeToLiveAsync(StoreRequest query, CancellationToken cancellationToken)
     {
-        var response = await SendAsync(s_timeToLive, query, request, cancellationToken).AnyContext();
+        var response = await SendAsync(query, cancellationToken).AnyContext();
         return LeaseTimeToLiveResponse.Parser.ParseFrom(response.Payload.Span).TTL < 0 ? NoSuchLease(response.Revision) : response;
     }
 
     private Task<CommandResult> CallAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> parse, ReadOnlyMemory<byte> query,
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> parse, StoreRequest query,
         CancellationToken cancellationToken)
     {
         var rules = CallRules.Read(_timeout, Supervision.Hedges) with { HasEncodedHeader = true };
@@ -271,7 +229,7 @@ internal sealed class ClientGateway : IStoreGateway
     /// rollback before it sees the new data.
     /// </remarks>
     private async Task<CommandResult> CompleteCallAsync<T>(
-        Task<T> call, Func<T, CommandResult> parse, ReadOnlyMemory<byte> command, bool isWrite, RevisionFloor floor,
+        Task<T> call, Func<T, CommandResult> parse, StoreRequest request, bool isWrite, RevisionFloor floor,
         (Deadline Deadline, CancellationToken Token)? checkLimits = null)
     {
         try
@@ -279,7 +237,7 @@ internal sealed class ClientGateway : IStoreGateway
             var result = parse(await call.AnyContext());
             if (checkLimits is var (deadline, token) && RollbackDetector.MayFollowSkip(floor.Epoch, result.Revision))
                 await _session.Rollbacks.CheckAsync(floor.Epoch, result.Revision, deadline, token).AnyContext();
-            _session.Rollbacks.OnResult(floor, command, result);
+            _session.Rollbacks.OnResult(floor, request, result);
             return result;
         }
         catch (ObjectDisposedException e)
@@ -289,7 +247,7 @@ internal sealed class ClientGateway : IStoreGateway
         catch (CallFailedException e) when (ToQuorumError(e, isWrite) is var error)
         {
             return error == QuorumError.Refused
-                ? ExplainDenial(new((int)(e.Status?.StatusCode ?? StatusCode.Unknown), e.Message, 0, default), command)
+                ? ExplainDenial(new((int)(e.Status?.StatusCode ?? StatusCode.Unknown), e.Message, 0, default), request)
                 : throw new QuorumException(error, FormatMessage(error, e), e) { Cause = GetCause(error, e) };
         }
     }

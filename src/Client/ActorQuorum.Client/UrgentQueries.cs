@@ -14,8 +14,6 @@ namespace ActorQuorum.Client;
 /// </summary>
 internal sealed class UrgentQueries(Session session)
 {
-    private const string TimeToLive = "/etcdserverpb.Lease/LeaseTimeToLive";
-
     /// <summary>
     /// The number of failures so far. It selects the endpoint and the endpoint's IP address, so each failure moves on to the next.
     /// </summary>
@@ -23,7 +21,7 @@ internal sealed class UrgentQueries(Session session)
 
     public void Start(UrgentQuery query)
     {
-        Command.TryDecode(query.Query, out var kind, out var request);
+        var isKeepAlive = query.Query.Kind == CommandKind.LeaseKeepAlive;
         var failures = Volatile.Read(ref _failures);
         var endpoints = session.Endpoints;
         var (dialNumber, endpointIndex) = Math.DivRem(failures, (uint)endpoints.Count);
@@ -34,8 +32,8 @@ internal sealed class UrgentQueries(Session session)
         Transmit(OnFirstResponse);
 
         void Transmit(Action<byte[]?> done) => Call(
-            kind == CommandKind.LeaseKeepAlive ? EtcdMethods.LeaseKeepAlive.FullName : TimeToLive,
-            request.ToArray(), endpoint.Login?.Token, done);
+            isKeepAlive ? EtcdMethods.LeaseKeepAlive.FullName : EtcdMethods.For(query.Query.Kind).FullName,
+            query.Query.Message.ToArray(), endpoint.Login?.Token, done);
 
         void Call(string method, byte[] message, string? token, Action<byte[]?> done) =>
             endpoint.Link.Channel.CallWithoutPool(new(method, message, token, dialNumber, query.Timeout, done) { Cluster = cluster });
@@ -69,7 +67,7 @@ internal sealed class UrgentQueries(Session session)
                 return;
             }
 
-            var exists = kind == CommandKind.LeaseKeepAlive ? lease.TTL > 0 : lease.TTL >= 0;
+            var exists = isKeepAlive ? lease.TTL > 0 : lease.TTL >= 0;
             query.Done(exists ? new(0, null, 0, response) : new((int)StatusCode.NotFound, EtcdErrors.NoSuchLease, 0, default));
         }
 

@@ -64,9 +64,10 @@ internal sealed class RequestQueue
         }
     }
 
-    private async Task<CommandResult> SendAsync(bool isUrgent, int bytes, Func<Task<CommandResult>> send, CancellationToken cancellation)
+    private async Task<CommandResult> SendAsync(
+        bool isUrgent, StoreRequest request, Func<Task<CommandResult>> send, CancellationToken cancellation)
     {
-        var waiter = new Waiter(OverheadBytes + bytes);
+        var waiter = new Waiter(OverheadBytes + request.Message.Length);
         lock (_gate)
         {
             if (!isUrgent && _waitingBytes + waiter.SizeBytes > MaxWaitingBytes)
@@ -129,11 +130,11 @@ internal sealed class RequestQueue
 
         public ClusterEpoch? Epoch => inner.Epoch;
 
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-            queue.SendAsync(isUrgent, command.Length, () => inner.ProposeAsync(command, cancellationToken), cancellationToken);
+        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
+            queue.SendAsync(isUrgent, command, () => inner.ProposeAsync(command, cancellationToken), cancellationToken);
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-            queue.SendAsync(isUrgent, query.Length, () => inner.QueryAsync(query, consistency, cancellationToken), cancellationToken);
+        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
+            queue.SendAsync(isUrgent, query, () => inner.QueryAsync(query, consistency, cancellationToken), cancellationToken);
 
         public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
             inner.WatchAsync(keys, fromRevision, cancellationToken);

@@ -105,13 +105,14 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
     public IEnumerable<KeyValue> List(KeyInterval keys) =>
         RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, StoreReader.Request(keys, limit: 0))).Payload.Span).Kvs;
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        Task.FromResult(Level < FeatureLevel.IdRecords ? OldJournalPlugin.Send(this, command, Level) : Propose(command));
+    public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
+        Task.FromResult(
+            Level < FeatureLevel.IdRecords ? OldJournalPlugin.Send(this, command.ToCommand(), Level) : Propose(command.ToCommand()));
 
-    public async Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+    public async Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
     {
-        await BeforeRead(query);
-        return Query(query);
+        await BeforeRead(query.ToCommand());
+        return Query(query.ToCommand());
     }
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>

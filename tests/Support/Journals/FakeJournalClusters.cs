@@ -100,16 +100,16 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
     {
         public ulong ClusterId => clusters[name].ClusterId;
 
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => SendAsync(async () =>
+        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) => SendAsync(async () =>
         {
-            if (!clusters.TakesChanges && command.Span[1] == (byte)CommandKind.ChangeJournal)
+            if (!clusters.TakesChanges && command.Kind == CommandKind.ChangeJournal)
                 throw new QuorumException(QuorumError.Refused, "the cluster has no room");
-            clusters.OnCommand?.Invoke(clusters[name], command);
-            await clusters.WriteMarkersAsync(name, command);
+            clusters.OnCommand?.Invoke(clusters[name], command.ToCommand());
+            await clusters.WriteMarkersAsync(name, command.ToCommand());
             return await clusters[name].ProposeAsync(command, cancellationToken);
-        }, command.Length, cancellationToken);
+        }, command.Message.Length, cancellationToken);
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             SendAsync(() => IsTooLarge(query)
                 ? throw new QuorumException(QuorumError.Refused, "the answer is too large")
                 : clusters[name].QueryAsync(query, consistency, cancellationToken), commandBytes: 0, cancellationToken);
@@ -117,8 +117,8 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
         public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
             throw new NotSupportedException("This fake supports only current queries.");
 
-        private bool IsTooLarge(ReadOnlyMemory<byte> query) => clusters.MaxPageKeys < int.MaxValue
-            && Command.TryDecode(query, out _, out var request) && RangeRequest.Parser.ParseFrom(request.Span).Limit > clusters.MaxPageKeys;
+        private bool IsTooLarge(StoreRequest query) => clusters.MaxPageKeys < int.MaxValue
+            && RangeRequest.Parser.ParseFrom(query.Message.Span).Limit > clusters.MaxPageKeys;
 
         private async Task<CommandResult> SendAsync(Func<Task<CommandResult>> send, int commandBytes, CancellationToken cancellationToken)
         {

@@ -55,9 +55,10 @@ internal sealed partial class RaftInstance
     /// <inheritdoc cref="IUrgentQueryHandler.QueryWithoutPool"/>
     public void AskWithoutPool(UrgentQuery query)
     {
-        var kind = Command.IsForLeader(query.Query) ? RequestKind.Lease : RequestKind.Query;
+        var payload = query.Query.ToCommand();
+        var kind = Command.IsForLeader(payload) ? RequestKind.Lease : RequestKind.Query;
         if (HasEnded) query.Done(null);
-        else Actors.Submit(new(kind, Consistency.Linearizable, query.Query, query.Timeout, new UrgentQueryReply(query)));
+        else Actors.Submit(new(kind, Consistency.Linearizable, payload, query.Timeout, new UrgentQueryReply(query)));
     }
 
     public Task<DebugReport> InspectAsync(CancellationToken cancellationToken) =>

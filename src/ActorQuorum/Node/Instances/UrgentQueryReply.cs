@@ -21,7 +21,7 @@ internal sealed class UrgentQueryReply(UrgentQuery query) : IReplyTo
     {
         try
         {
-            return view.Query(query.Query);
+            return view.Query(query.Query.ToCommand());
         }
 #pragma warning disable CA1031 // No failure of the disk may end the process from a background thread.
         catch (Exception)

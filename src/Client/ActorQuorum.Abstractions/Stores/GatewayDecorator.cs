@@ -28,11 +28,10 @@ internal abstract class GatewayDecorator(IStoreGateway inner) : IStoreGateway
 
     public void QueryWithoutPool(UrgentQuery query) => inner.QueryWithoutPool(query);
 
-    public virtual Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+    public virtual Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
         inner.ProposeAsync(command, cancellationToken);
 
-    public virtual Task<CommandResult> QueryAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+    public virtual Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         inner.QueryAsync(query, consistency, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>

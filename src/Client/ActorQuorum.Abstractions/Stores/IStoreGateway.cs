@@ -32,10 +32,10 @@ internal interface IWatchSource
 /// <summary>
 /// A lease keep-alive, or a query for a lease's keys, that must be sent without the thread pool because the pool is starved.
 /// </summary>
-/// <param name="Query">The encoded query.</param>
+/// <param name="Query">The query.</param>
 /// <param name="Timeout">How long to wait for the response.</param>
 /// <param name="Done">Called with the result, or with null if there was no response.</param>
-internal sealed record UrgentQuery(ReadOnlyMemory<byte> Query, TimeSpan Timeout, Action<CommandResult?> Done);
+internal sealed record UrgentQuery(StoreRequest Query, TimeSpan Timeout, Action<CommandResult?> Done);
 
 /// <summary>Implemented by an embedded node whose actors can serve lease queries while the thread pool is blocked.</summary>
 internal interface IUrgentQueryHandler
@@ -45,7 +45,7 @@ internal interface IUrgentQueryHandler
 }
 
 /// <summary>
-/// The transport behind <see cref="QuorumStore"/> and <see cref="QuorumLeases"/>. It sends their encoded requests either to a node in this
+/// The transport behind <see cref="QuorumStore"/> and <see cref="QuorumLeases"/>. It sends their requests either to a node in this
 /// process (<see cref="NodeGateway"/>) or over the network to a cluster.
 /// </summary>
 internal interface IStoreGateway : IWatchSource
@@ -75,11 +75,11 @@ internal interface IStoreGateway : IWatchSource
     /// <summary>Sends a lease query without using the thread pool. It makes one attempt, and may block the calling thread.</summary>
     void QueryWithoutPool(UrgentQuery query) => query.Done(null);
 
-    /// <inheritdoc cref="IQuorumNode.ProposeAsync"/>
-    Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
+    /// <summary>Sends a write, with the results and errors of <see cref="IQuorumNode.ProposeAsync"/>.</summary>
+    Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken);
 
-    /// <inheritdoc cref="IQuorumNode.QueryAsync"/>
-    Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken);
+    /// <summary>Sends a read, with the results and errors of <see cref="IQuorumNode.QueryAsync"/>.</summary>
+    Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="IWatchSource.WatchAsync"/>
     IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
@@ -109,11 +109,11 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
         else query.Done(null);
     }
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        node.ProposeAsync(command, cancellationToken);
+    public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
+        node.ProposeAsync(command.ToCommand(), cancellationToken);
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-        node.QueryAsync(query, consistency, cancellationToken);
+    public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
+        node.QueryAsync(query.ToCommand(), consistency, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         (node as IWatchSource ?? node.Status.Origin as IWatchSource

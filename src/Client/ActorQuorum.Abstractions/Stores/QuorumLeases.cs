@@ -129,7 +129,7 @@ public sealed class QuorumLeases
     /// lease was renewed, false if it no longer exists, and null if the attempt failed.
     /// </summary>
     internal void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool?> done) => _gateway.QueryWithoutPool(new(
-        Command.Encode(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }), timeout,
+        new(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }), timeout,
         result => done(result is { IsSuccess: true } or { ErrorCode: ErrorCode.NoSuchLease } ? result.IsSuccess : null)));
 
     /// <summary>
@@ -137,7 +137,7 @@ public sealed class QuorumLeases
     /// success.
     /// </summary>
     internal void ReadKeysWithoutPool(long id, TimeSpan timeout, Action<IEnumerable<ByteString>> done) => _gateway.QueryWithoutPool(new(
-        Command.Encode(CommandKind.LeaseKeys, new LeaseTimeToLiveRequest { ID = id, Keys = true }), timeout,
+        new(CommandKind.LeaseKeys, new LeaseTimeToLiveRequest { ID = id, Keys = true }), timeout,
         result =>
         {
             if (result is { IsSuccess: true }) done(LeaseTimeToLiveResponse.Parser.ParseFrom(result.Payload.Span).Keys);
@@ -152,8 +152,8 @@ public sealed class QuorumLeases
         result.ErrorCode != ErrorCode.NoSuchLease && QuorumStore.EnsureSuccess(result).IsSuccess;
 
     private Task<CommandResult> ProposeAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
-        _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken);
+        _gateway.ProposeAsync(new(kind, request) { Caller = Caller }, cancellationToken);
 
     private Task<CommandResult> QueryAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
-        _gateway.QueryAsync(Command.Encode(kind, request, Caller), Consistency.Linearizable, cancellationToken);
+        _gateway.QueryAsync(new(kind, request) { Caller = Caller }, Consistency.Linearizable, cancellationToken);
 }

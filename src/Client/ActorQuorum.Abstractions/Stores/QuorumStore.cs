@@ -121,8 +121,7 @@ public sealed class QuorumStore
     public async Task<StoreEntry?> GetAsync(
         Bytes key, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
     {
-        var result = await QueryAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).AnyContext();
-        var response = RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span);
+        var (response, _) = await ReadAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).AnyContext();
         return response.Kvs.Count == 0 ? null : response.Kvs[0].ToEntry();
     }
 
@@ -324,7 +323,7 @@ public sealed class QuorumStore
     }
 
     internal Task<CommandResult> SendAsync(CommandKind kind, ReadOnlySpan<byte> request, CancellationToken cancellationToken) =>
-        _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken);
+        _gateway.ProposeAsync(new(kind, request) { Caller = Caller }, cancellationToken);
 
     /// <summary>Returns a store for the same caller whose requests pass through a decorator of this store's gateway.</summary>
     internal QuorumStore WithGatewayDecorator(Func<IStoreGateway, IStoreGateway> wrap) => new(wrap(_gateway)) { Caller = Caller };
@@ -419,22 +418,16 @@ public sealed class QuorumStore
     internal async Task<(RangeResponse Response, long Revision)> ReadAsync(
         RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
-        var result = await QueryAsync(request, consistency, cancellationToken).AnyContext();
-        return (RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span), result.Revision);
-    }
-
-    private Task<CommandResult> QueryAsync(RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
-    {
         PendingWriteReadDetector.OnRead(this, request);
-        return _gateway.QueryAsync(Command.Encode(CommandKind.Range, request, Caller), consistency, cancellationToken);
+        request.Serializable = consistency == Consistency.Serializable;
+        var query = new StoreRequest(CommandKind.Range, request) { Caller = Caller };
+        var result = await _gateway.QueryAsync(query, consistency, cancellationToken).AnyContext();
+        return (RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span), result.Revision);
     }
 
     private async Task<CommandResult> WriteAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
         EnsureSuccess(await ProposeAsync(kind, request, cancellationToken).AnyContext());
 
-    private Task<CommandResult> ProposeAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken)
-    {
-        var command = Command.Encode(kind, request, Caller);
-        return _gateway.ProposeAsync(IdempotencyKey is { } key ? WriteEnvelope.AddKey(command.Span, key) : command, cancellationToken);
-    }
+    private Task<CommandResult> ProposeAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
+        _gateway.ProposeAsync(new(kind, request) { Caller = Caller, IdempotencyKey = IdempotencyKey }, cancellationToken);
 }

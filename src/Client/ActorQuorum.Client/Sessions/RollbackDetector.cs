@@ -57,9 +57,9 @@ internal sealed class RollbackDetector(Session session)
         !epoch.HasEnded && epoch.SeenRevision > 0 && revision - epoch.SeenRevision >= MinSkippedRevisions;
 
     /// <summary>Like <see cref="OnResponse"/>, but reports the rollback before it returns if the result alone proves one.</summary>
-    public void OnResult(RevisionFloor floor, ReadOnlyMemory<byte> command, CommandResult result)
+    public void OnResult(RevisionFloor floor, StoreRequest request, CommandResult result)
     {
-        if (result.Revision > 0 && result.Revision < floor.Revision && IsConfirmed(command, result)) session.Home.OnRolledBack(floor.Epoch);
+        if (result.Revision > 0 && result.Revision < floor.Revision && IsConfirmed(request, result)) session.Home.OnRolledBack(floor.Epoch);
         else OnResponse(floor, result.Revision);
     }
 
@@ -101,12 +101,11 @@ internal sealed class RollbackDetector(Session session)
     /// two exceptions. A write with an idempotency key can return the stored result of an earlier request, and a transaction without
     /// operations is evaluated by a member that may lag.
     /// </summary>
-    private static bool IsConfirmed(ReadOnlyMemory<byte> command, CommandResult result)
+    private static bool IsConfirmed(StoreRequest request, CommandResult result)
     {
-        Command.TryDecode(command, out var kind, out _);
-        if (!WriteEnvelope.Open(command, out _).Key.IsEmpty) return false;
-        return kind is CommandKind.Range or CommandKind.Put or CommandKind.DeleteRange
-            || (kind == CommandKind.Txn && TxnResponse.Parser.ParseFrom(result.Payload.Span).Responses.Count > 0);
+        if (request.IdempotencyKey is not null) return false;
+        return request.Kind is CommandKind.Range or CommandKind.Put or CommandKind.DeleteRange
+            || (request.Kind == CommandKind.Txn && TxnResponse.Parser.ParseFrom(result.Payload.Span).Responses.Count > 0);
     }
 
     private async Task CheckInBackgroundAsync(ClusterEpoch epoch, long revision)

@@ -25,27 +25,25 @@ internal sealed class TracedGateway(IStoreGateway inner, Session session) : Gate
 
     private static bool IsObserved => s_spans.HasListeners() || s_duration.Enabled;
 
-    public override Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => IsObserved
+    public override Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) => IsObserved
         ? ObserveAsync(command, consistency: null, cancellationToken)
         : base.ProposeAsync(command, cancellationToken);
 
-    public override Task<CommandResult> QueryAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+    public override Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         IsObserved ? ObserveAsync(query, consistency, cancellationToken) : base.QueryAsync(query, consistency, cancellationToken);
 
     private static string GetErrorType(Exception error) =>
         error is QuorumException failure ? failure.Error.ToString() : error.GetType().FullName!;
 
-    private async Task<CommandResult> ObserveAsync(ReadOnlyMemory<byte> request, Consistency? consistency, CancellationToken cancellation)
+    private async Task<CommandResult> ObserveAsync(StoreRequest request, Consistency? consistency, CancellationToken cancellation)
     {
-        Command.TryDecode(request, out var kind, out _);
-        var operation = kind.ToString();
+        var operation = request.Kind.ToString();
         KeyValuePair<string, object?>[] initialTags = [new("db.system.name", "actorquorum"), new("db.operation.name", operation)];
         var tags = new TagList(initialTags);
 
         // Skip background lease requests, or each held lock would start a trace every two seconds.
         var isBackgroundLeaseRequest = Activity.Current is null
-            && kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys;
+            && request.Kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys;
         using var span = isBackgroundLeaseRequest
             ? null
             : s_spans.StartActivity(operation, ActivityKind.Client, default(ActivityContext), initialTags);

@@ -1,4 +1,5 @@
 using System.Buffers;
+using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using Google.Protobuf;
@@ -14,6 +15,8 @@ internal static class EtcdMethods
 {
     private const string Package = "etcdserverpb.";
     private const string WritesService = "actorquorum.v1.Writes";
+
+    private static readonly Method<ByteString, ByteString>?[] s_byKind = new Method<ByteString, ByteString>?[byte.MaxValue + 1];
 
     private static readonly Marshaller<ByteString> s_encoded = Marshallers.Create(
         static (bytes, context) =>
@@ -49,25 +52,22 @@ internal static class EtcdMethods
         MethodType.Unary, WritesService, nameof(OpenSession),
         CreateMarshaller(OpenSessionRequest.Parser), CreateMarshaller(OpenSessionResponse.Parser));
 
-    public static Method<ByteString, ByteString> Process { get; } =
-        new(MethodType.Unary, WritesService, nameof(Process), s_encoded, s_encoded);
-
     public static Method<CallBatch, AnswerBatch> Exchange => field ??= new(
         MethodType.DuplexStreaming, "actorquorum.v1.Calls", nameof(Exchange),
         CreateMarshaller(CallBatch.Parser), CreateMarshaller(AnswerBatch.Parser));
 
-    // The methods of the Akka.Persistence journal. Each sends the store command of the same name (see CommandKind).
-    public static Method<ByteString, ByteString> Append => field ??= CreateForJournal(nameof(Append));
-
-    public static Method<ByteString, ByteString> DeleteEvents => field ??= CreateForJournal(nameof(DeleteEvents));
-
-    public static Method<ByteString, ByteString> MapJournal => field ??= CreateForJournal(nameof(MapJournal));
-
-    public static Method<ByteString, ByteString> PurgeJournal => field ??= CreateForJournal(nameof(PurgeJournal));
-
-    public static Method<ByteString, ByteString> NoteDelete => field ??= CreateForJournal(nameof(NoteDelete));
-
-    public static Method<ByteString, ByteString> ChangeJournal => field ??= CreateForJournal(nameof(ChangeJournal));
+    /// <summary>Returns the method that sends an encoded request of a kind, and leaves the response encoded.</summary>
+    public static Method<ByteString, ByteString> For(CommandKind kind) => s_byKind[(int)kind] ??= kind switch
+    {
+        CommandKind.Range or CommandKind.Put or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Compact =>
+            Encoded("KV", kind.ToString()),
+        CommandKind.LeaseGrant or CommandKind.LeaseRevoke => Encoded("Lease", kind.ToString()),
+        CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys => Encoded("Lease", "LeaseTimeToLive"),
+        CommandKind.Leases => Encoded("Lease", "LeaseLeases"),
+        CommandKind.Process => new(MethodType.Unary, WritesService, "Process", s_encoded, s_encoded),
+        _ when Command.IsForJournal(kind) => CreateForJournal(kind.ToString()),
+        _ => throw new NotSupportedException($"a client cannot send a request of the kind {kind}; use a node in this process"),
+    };
 
     /// <summary>Creates a method whose request and response are passed as raw bytes.</summary>
     public static Method<ByteString, ByteString> Encoded(string service, string name) =>

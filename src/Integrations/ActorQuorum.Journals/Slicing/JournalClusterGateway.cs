@@ -45,21 +45,20 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
 
     private IStoreGateway Inner => _inner ??= connect();
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+    public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
         SendAsync(command, consistency: null, cancellationToken);
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+    public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         SendAsync(isMapped ? AddRoutedFlag(query) : query, consistency, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         Inner.WatchAsync(keys, fromRevision, cancellationToken);
 
-    private static ReadOnlyMemory<byte> AddRoutedFlag(ReadOnlyMemory<byte> query) => Command.TryDecode(query, out _, out var request)
-        ? (byte[])[.. query.Span[..^request.Length], .. s_routedFlag, .. request.Span]
-        : query;
+    private static StoreRequest AddRoutedFlag(StoreRequest query) =>
+        new(query.Kind, [.. s_routedFlag, .. query.Message.Span]) { Caller = query.Caller };
 
     /// <summary>Sends a read with the given consistency, or a write if <paramref name="consistency"/> is null.</summary>
-    private async Task<CommandResult> SendAsync(ReadOnlyMemory<byte> request, Consistency? consistency, CancellationToken cancellationToken)
+    private async Task<CommandResult> SendAsync(StoreRequest request, Consistency? consistency, CancellationToken cancellationToken)
     {
         if (consistency is not null) Outage?.ThrowIfTripped();
         CommandResult result;

@@ -16,7 +16,7 @@ namespace ActorQuorum.Server.Etcd;
 /// <param name="Bytes">The command or the query.</param>
 /// <param name="Read">The consistency of a query. Null for a command.</param>
 /// <param name="IsJson">Whether the request came through the JSON gateway.</param>
-internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consistency? Read, bool IsJson)
+internal readonly record struct PreparedRequest(ReadOnlyMemory<byte> Bytes, Consistency? Read, bool IsJson)
 {
     /// <summary>The client, so that long reads can be scheduled fairly among connections.</summary>
     public Requester? Requester { get; init; }
@@ -46,7 +46,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     /// <param name="kind">The method.</param>
     /// <param name="request">The client's message in a <see cref="RequestBuffer"/>, which can be prepared only once.</param>
     /// <param name="call">The call.</param>
-    public StoreRequest Prepare(CommandKind kind, byte[] request, ClientCall call)
+    public PreparedRequest Prepare(CommandKind kind, byte[] request, ClientCall call)
     {
         var message = RequestBuffer.GetMessage(request);
         var read = Validate(kind, ref message, out var removal);
@@ -63,7 +63,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     }
 
     /// <summary>Validates a request that arrived on a multiplexed stream, whose headers do not apply to the individual calls.</summary>
-    public StoreRequest Prepare(CommandKind kind, byte[] request, in Caller caller)
+    public PreparedRequest Prepare(CommandKind kind, byte[] request, in Caller caller)
     {
         var message = RequestBuffer.GetMessage(request);
         var read = Validate(kind, ref message, out var removal);
@@ -72,7 +72,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return new(bytes, read, IsJson: false) { Removal = removal is null ? null : new(removal, caller.User) };
     }
 
-    public ValueTask<CommandResult> SendAsync(in StoreRequest request, CancellationToken cancellationToken)
+    public ValueTask<CommandResult> SendAsync(in PreparedRequest request, CancellationToken cancellationToken)
     {
         if (request.Removal is not null) return new(SendAndRecordAsync(request, cancellationToken));
         if (request.Read is { } read)
@@ -85,7 +85,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     /// Builds the response and reserves its memory. It completes synchronously, unless a query must wait for memory and be retried.
     /// </summary>
     public ValueTask<StoreResponse> CreateResponseAsync(
-        in StoreRequest request, CommandResult result, ClientCall call, CancellationToken cancellationToken) =>
+        in PreparedRequest request, CommandResult result, ClientCall call, CancellationToken cancellationToken) =>
         TryCreateResponse(request, result, call) is { } response ? new(response) : RetryQueryAsync(request, call, cancellationToken);
 
     public ResponseHeaderValue CreateHeader(CommandResult result) => ResponseHeaderValue.Create(node, result.Revision);
@@ -109,7 +109,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return marked;
     }
 
-    private async Task<CommandResult> SendAndRecordAsync(StoreRequest request, CancellationToken cancellationToken)
+    private async Task<CommandResult> SendAndRecordAsync(PreparedRequest request, CancellationToken cancellationToken)
     {
         var removal = request.Removal!;
         var client = request.Requester?.Connection as IPEndPoint;
@@ -169,7 +169,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         if (txn.HasConflict()) throw Rejection.DuplicateKey.ToException();
     }
 
-    private async ValueTask<StoreResponse> RetryQueryAsync(StoreRequest query, ClientCall call, CancellationToken cancellationToken)
+    private async ValueTask<StoreResponse> RetryQueryAsync(PreparedRequest query, ClientCall call, CancellationToken cancellationToken)
     {
         for (var attempt = 1; await memory.WaitForStalledAsync(attempt, cancellationToken); attempt++)
             if (TryCreateResponse(query, await SendAsync(query, cancellationToken), call) is { } response)
@@ -178,7 +178,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     }
 
     /// <summary>Builds the response, or returns null if there is currently no memory for a query's result.</summary>
-    private StoreResponse? TryCreateResponse(in StoreRequest request, CommandResult result, ClientCall call)
+    private StoreResponse? TryCreateResponse(in PreparedRequest request, CommandResult result, ClientCall call)
     {
         if (request.Read is not null && result.Error == Rejection.NoMemory.Error) return null;
 

@@ -114,7 +114,7 @@ internal sealed class StreamedCallExecutor(
         _ => _append,
     };
 
-    private StoreRequest Prepare(CommandKind kind, StreamedCall call, in Caller caller)
+    private PreparedRequest Prepare(CommandKind kind, StreamedCall call, in Caller caller)
     {
         var request = kind == CommandKind.Append
             ? new(Command.Encode(kind, call.Request.Span, caller), Read: null, IsJson: false)

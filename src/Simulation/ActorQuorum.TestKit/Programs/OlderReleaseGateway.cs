@@ -12,13 +12,12 @@ namespace ActorQuorum.TestKit.Programs;
 /// </summary>
 internal sealed class OlderReleaseGateway(IStoreGateway inner) : GatewayDecorator(inner)
 {
-    public override async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    public override async Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken)
     {
-        if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange)
-            return await base.ProposeAsync(command, cancellationToken).AnyContext();
+        if (command.Kind != CommandKind.DeleteRange) return await base.ProposeAsync(command, cancellationToken).AnyContext();
 
-        var delete = new RequestOp { RequestDeleteRange = DeleteRangeRequest.Parser.ParseFrom(request.Span) };
-        var txn = Command.Encode(CommandKind.Txn, new TxnRequest { Success = { delete } });
+        var delete = new RequestOp { RequestDeleteRange = DeleteRangeRequest.Parser.ParseFrom(command.Message.Span) };
+        var txn = new StoreRequest(CommandKind.Txn, new TxnRequest { Success = { delete } });
         var result = await base.ProposeAsync(txn, cancellationToken).AnyContext();
         return result.IsSuccess
             ? result with { Payload = TxnResponse.Parser.ParseFrom(result.Payload.Span).Responses[0].ResponseDeleteRange.ToByteArray() }

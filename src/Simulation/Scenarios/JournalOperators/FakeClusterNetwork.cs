@@ -56,12 +56,12 @@ internal sealed class FakeClusterNetwork(SplitMix64 random)
         private FakeCluster Cluster =>
             network.Clusters.GetValueOrDefault(address) ?? throw new QuorumException(QuorumError.NoLeader, $"nothing answers at {address}");
 
-        public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+        public async Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken)
         {
             await network.DelayAsync(cancellationToken).AnyContext();
             var cluster = Cluster;
             var revision = cluster.Revision;
-            var result = cluster.Propose(command, Scheduler.Time.GetUtcNow());
+            var result = cluster.Propose(command.ToCommand(), Scheduler.Time.GetUtcNow());
 
             // An application that is configured for a copy may change a copy, but a command that it sends to an original cluster must
             // change nothing.
@@ -71,11 +71,10 @@ internal sealed class FakeClusterNetwork(SplitMix64 random)
             return network.ShouldInjectFault(100) ? throw new QuorumException(QuorumError.OutcomeUnknown, "the answer is lost") : result;
         }
 
-        public async Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        public async Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
         {
             await network.DelayAsync(cancellationToken).AnyContext();
-            var result = Cluster.Query(query);
+            var result = Cluster.Query(query.ToCommand());
             await network.DelayAsync(cancellationToken).AnyContext();
             return result;
         }

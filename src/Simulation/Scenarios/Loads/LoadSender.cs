@@ -5,7 +5,6 @@ using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit;
@@ -76,20 +75,20 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
         }
     }
 
-    private static ReadOnlyMemory<byte> Encode(IMessage request) => request switch
+    private static CommandKind GetKind(IMessage request) => request switch
     {
-        PutRequest => Command.Encode(CommandKind.Put, request),
-        DeleteRangeRequest => Command.Encode(CommandKind.DeleteRange, request),
-        CompactionRequest => Command.Encode(CommandKind.Compact, request),
-        TxnRequest => Command.Encode(CommandKind.Txn, request),
-        LeaseGrantRequest grant => LeaseRequests.Grant(grant.ID, grant.TTL),
-        LeaseRevokeRequest revoke => LeaseRequests.Revoke(revoke.ID),
+        PutRequest => CommandKind.Put,
+        DeleteRangeRequest => CommandKind.DeleteRange,
+        CompactionRequest => CommandKind.Compact,
+        TxnRequest => CommandKind.Txn,
+        LeaseGrantRequest => CommandKind.LeaseGrant,
+        LeaseRevokeRequest => CommandKind.LeaseRevoke,
         _ => throw new ArgumentException($"A load has no {request.Descriptor.Name}.", nameof(request)),
     };
 
     private async Task ProposeAsync(IMessage request)
     {
-        var result = await client.Client.Gateway.ProposeAsync(Encode(request), default);
+        var result = await client.Client.Gateway.ProposeAsync(new(GetKind(request), request), default);
 
         // The NOSPACE alarm can enter the log just before this command, which then fails when it is applied.
         if (result.Error == EtcdErrors.NoSpace) throw new QuorumException(QuorumError.NoSpace, result.Error);
@@ -110,7 +109,7 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
         {
             try
             {
-                await client.Client.Gateway.QueryAsync(LeaseRequests.KeepAlive(id), Consistency.Serializable, default);
+                await client.Client.Leases.KeepAliveAsync(id);
             }
             catch (QuorumException)
             {

@@ -24,7 +24,7 @@ internal sealed class FaultyGateway(IStoreGateway inner, TimeProvider time) : IS
 
     public int RequestsBeforeFault { get; set; }
 
-    public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    public async Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken)
     {
         switch (TakeFault())
         {
@@ -38,7 +38,7 @@ internal sealed class FaultyGateway(IStoreGateway inner, TimeProvider time) : IS
         throw new QuorumException(QuorumError.OutcomeUnknown, "no answer");
     }
 
-    public async Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+    public async Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         TakeFault() is null or RequestFault.Stuck
             ? await inner.QueryAsync(query, consistency, cancellationToken)
             : throw new QuorumException(QuorumError.TimedOut, "no answer");
@@ -48,7 +48,7 @@ internal sealed class FaultyGateway(IStoreGateway inner, TimeProvider time) : IS
 
     private RequestFault? TakeFault() => Fault == RequestFault.Stuck || RequestsBeforeFault-- == 0 ? Fault : null;
 
-    private async Task ProposeLateAsync(ReadOnlyMemory<byte> command)
+    private async Task ProposeLateAsync(StoreRequest command)
     {
         await Task.Delay(TimeSpan.FromSeconds(1), time);
         await inner.ProposeAsync(command, CancellationToken.None);

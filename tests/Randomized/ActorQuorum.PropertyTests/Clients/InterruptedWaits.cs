@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
@@ -112,7 +113,7 @@ internal sealed class InterruptedWaits(Random random, QuorumStore store, string 
         _events.Add("a compaction overtakes the watch");
         await store.PutAsync("other", "", CancellationToken.None);
         var revision = await store.PutAsync("other", "", CancellationToken.None);
-        await store.Gateway.ProposeAsync(StringCommands.Compact(revision), CancellationToken.None);
+        await store.Gateway.ProposeAsync(new(CommandKind.Compact, new CompactionRequest { Revision = revision }), CancellationToken.None);
     }
 
     private async Task RemoveHolderAsync()

@@ -28,7 +28,7 @@ internal sealed class LockExclusion(Random random, QuorumStore store, string nam
     public static void A_caller_gets_the_lock_exactly_when_the_rivals_before_it_allow(ulong seed) => Simulate(seed, async program =>
     {
         long[] leases = [26, -27, 300, 0x1234_5678_9abc_def0];
-        foreach (var id in leases) await program.Store.Gateway.ProposeAsync(LeaseRequests.Grant(id, 3600), default);
+        foreach (var id in leases) await program.Store.Leases.GrantAsync(TimeSpan.FromHours(1), id);
         for (var round = 0; round < 100; round++)
             await new LockExclusion(program.Random, program.Store, $"lock-0{round}", leases).RunAsync();
     });

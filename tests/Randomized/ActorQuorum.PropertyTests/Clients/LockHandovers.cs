@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
@@ -90,7 +91,7 @@ internal sealed class LockHandovers(Random random, QuorumStore store, string nam
     {
         await store.PutAsync("other", "");
         var revision = await store.PutAsync("other", "");
-        await store.Gateway.ProposeAsync(StringCommands.Compact(revision), default);
+        await store.Gateway.ProposeAsync(new(CommandKind.Compact, new CompactionRequest { Revision = revision }), default);
         _events.Add($"compaction at {revision}");
     }
 
@@ -161,10 +162,10 @@ internal sealed class LockHandovers(Random random, QuorumStore store, string nam
     {
         public bool IsHealthy { get; set; }
 
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
             inner.ProposeAsync(command, cancellationToken);
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             inner.QueryAsync(query, consistency, cancellationToken);
 
         public async IAsyncEnumerable<StoreChanges> WatchAsync(

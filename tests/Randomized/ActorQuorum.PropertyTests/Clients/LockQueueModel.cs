@@ -1,3 +1,5 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
@@ -55,7 +57,12 @@ internal sealed class LockQueueModel
         for (; _step < 200; _step++)
         {
             if (hasData && Random.OneIn(4)) await _store.PutAsync($"{Name}/{Random.Pick("data", "1", "b/")}{_step}", "");
-            if (Random.OneIn(10)) await _store.Gateway.ProposeAsync(StringCommands.Compact(await _store.PutAsync("other", "")), default);
+            if (Random.OneIn(10))
+            {
+                var compaction = new CompactionRequest { Revision = await _store.PutAsync("other", "") };
+                await _store.Gateway.ProposeAsync(new(CommandKind.Compact, compaction), default);
+            }
+
             var isFaulty = Random.OneIn(7);
             _gateway.Fault = isFaulty ? (RequestFault)Random.Next(4) : null;
             _gateway.RequestsBeforeFault = Random.Next(Random.Pick(1, 4));

@@ -52,10 +52,10 @@ internal sealed class MapWatchProperties(Random random)
     {
         public ulong ClusterId => test._site[name].ClusterId;
 
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
             throw new NotSupportedException("A watch changes nothing.");
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
         {
             test._requests++;
             return test._site.Open(name, () => VirtualTime.PassAsync(0.01)).Gateway.QueryAsync(query, consistency, cancellationToken);

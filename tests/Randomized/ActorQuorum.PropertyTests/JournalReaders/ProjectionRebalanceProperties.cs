@@ -76,14 +76,14 @@ internal sealed class ProjectionRebalanceProperties(Random random, QuorumStore s
     {
         public ulong ClusterId => inner.ClusterId;
 
-        public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+        public async Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken)
         {
-            var isLost = command.Span.IndexOf("/running/"u8) >= 0 && test._lostClaims-- > 0;
+            var isLost = command.Message.Span.IndexOf("/running/"u8) >= 0 && test._lostClaims-- > 0;
             var result = await inner.ProposeAsync(command, cancellationToken);
             return isLost ? throw new QuorumException(QuorumError.OutcomeUnknown, "the answer is lost") : result;
         }
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             inner.QueryAsync(query, consistency, cancellationToken);
 
         public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>

@@ -1,5 +1,7 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Models;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
@@ -12,7 +14,8 @@ namespace ActorQuorum.PropertyTests.JournalReaders;
 /// </summary>
 internal sealed class RequestQueueProperties(Random random)
 {
-    private static readonly byte[] s_bytes = new byte[4 << 20];
+    private static readonly StoreRequest[] s_commands =
+        [.. new[] { 0, 100, (1 << 20) - 1024, (4 << 20) - 1024 }.Select(size => new StoreRequest(CommandKind.Put, new byte[size]))];
 
     private readonly RequestQueue _queue = new();
     private readonly List<Request> _open = [];
@@ -47,12 +50,13 @@ internal sealed class RequestQueueProperties(Random random)
 
     private async Task SendBurstAsync()
     {
-        var size = random.Pick(0, 100, (1 << 20) - 1024, (4 << 20) - 1024);
+        var command = random.Pick(s_commands);
+        var size = command.Message.Length;
         using var stop = new CancellationTokenSource();
         List<Request> burst = [];
         for (var count = random.Next(250); count > 0; count--)
         {
-            var request = new Request(_queue, isUrgent: random.OneIn(3), size, stop.Token);
+            var request = new Request(_queue, isUrgent: random.OneIn(3), command, stop.Token);
             var waitingBytes = Waiting.Sum(next => next.CountedBytes) + request.CountedBytes;
             if (GetError(request.Result) == QuorumError.Overloaded)
             {
@@ -109,11 +113,11 @@ internal sealed class RequestQueueProperties(Random random)
 
     private sealed class Request
     {
-        public Request(RequestQueue queue, bool isUrgent, int size, CancellationToken stop)
+        public Request(RequestQueue queue, bool isUrgent, StoreRequest command, CancellationToken stop)
         {
             IsUrgent = isUrgent;
-            CountedBytes = size + 1024;
-            Result = queue.Open(new(new StubGateway(ReceiveAsync)), isUrgent).Gateway.ProposeAsync(s_bytes.AsMemory(0, size), stop);
+            CountedBytes = command.Message.Length + 1024;
+            Result = queue.Open(new(new StubGateway(ReceiveAsync)), isUrgent).Gateway.ProposeAsync(command, stop);
         }
 
         public bool IsUrgent { get; }

@@ -77,20 +77,19 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
     {
         public ulong ClusterId => cluster.Node.ClusterId;
 
-        public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+        public async Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken)
         {
             await cluster.ArriveAsync(isReader, cancellationToken);
             var before = cluster.Node.Revision;
-            var result = await cluster.Node.ProposeAsync(command, cancellationToken);
+            var result = await cluster.Node.ProposeAsync(command.ToCommand(), cancellationToken);
             if (cluster.Node.Revision > before) cluster.Publish(cluster.Node.Revision);
             return result;
         }
 
-        public async Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        public async Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
         {
             await cluster.ArriveAsync(isReader, cancellationToken);
-            return await cluster.Node.QueryAsync(query, consistency, cancellationToken);
+            return await cluster.Node.QueryAsync(query.ToCommand(), consistency, cancellationToken);
         }
 
         public async IAsyncEnumerable<StoreChanges> WatchAsync(

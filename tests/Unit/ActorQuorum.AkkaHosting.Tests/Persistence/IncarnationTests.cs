@@ -284,8 +284,7 @@ public sealed class IncarnationTests(SharedNode shared) : PluginTestBase(shared)
             return ended.CancelAsync();
         }
 
-        public override Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        public override Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             Interlocked.Decrement(ref _failingReads) >= 0
                 ? Task.FromException<CommandResult>(new QuorumException(QuorumError.Refused, "not accepted yet"))
                 : base.QueryAsync(query, consistency, cancellationToken);

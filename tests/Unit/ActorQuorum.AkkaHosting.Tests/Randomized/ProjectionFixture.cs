@@ -176,14 +176,13 @@ public abstract class ProjectionFixture
     /// <summary>Responds to reads with the ID of another cluster.</summary>
     private protected sealed class OtherCluster(IStoreGateway inner) : IStoreGateway
     {
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
             inner.ProposeAsync(command, cancellationToken);
 
-        public async Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        public async Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
         {
             var result = await inner.QueryAsync(query, consistency, cancellationToken);
-            if (!Command.TryDecode(query, out var kind, out _) || kind != CommandKind.Range) return result;
+            if (query.Kind != CommandKind.Range) return result;
             byte[] merged = [.. result.Payload.Span, .. new RangeResponse { Header = new() { ClusterId = 7 } }.ToByteArray()];
             return result with { Payload = merged };
         }

@@ -65,7 +65,7 @@ public sealed class ProjectionIntentTests : ProjectionFixture
         static async Task CompactAsync(QuorumStore store)
         {
             var request = new CompactionRequest { Revision = await store.PutAsync("other", "") };
-            (await store.Gateway.ProposeAsync(Command.Encode(CommandKind.Compact, request), default)).IsSuccess.ShouldBeTrue();
+            (await store.Gateway.ProposeAsync(new(CommandKind.Compact, request), default)).IsSuccess.ShouldBeTrue();
         }
     });
 

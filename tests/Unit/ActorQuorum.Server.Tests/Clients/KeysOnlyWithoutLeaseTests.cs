@@ -60,11 +60,10 @@ public sealed class KeysOnlyWithoutLeaseTests
 
         public bool ReauthorizesWatches => false;
 
-        public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        public async Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
             OmitLeases(command, await node.ProposeAsync(command, cancellationToken));
 
-        public async Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        public async Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             OmitLeases(query, await node.QueryAsync(query, consistency, cancellationToken));
 
         public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken)
@@ -73,18 +72,19 @@ public sealed class KeysOnlyWithoutLeaseTests
             return node.WatchAsync(keys, fromRevision, cancellationToken);
         }
 
-        private static CommandResult OmitLeases(ReadOnlyMemory<byte> command, CommandResult result)
+        private static CommandResult OmitLeases(StoreRequest request, CommandResult result)
         {
-            if (!result.IsSuccess || !Command.TryDecode(command, out var kind, out var request)) return result;
-            if (kind == CommandKind.Range)
+            if (!result.IsSuccess) return result;
+            if (request.Kind == CommandKind.Range)
             {
                 var range = RangeResponse.Parser.ParseFrom(result.Payload.Span);
-                OmitLeases(RangeRequest.Parser.ParseFrom(request.Span), range);
+                OmitLeases(RangeRequest.Parser.ParseFrom(request.Message.Span), range);
                 return result with { Payload = range.ToByteArray() };
             }
 
-            if (kind != CommandKind.Txn) return result;
-            var (asked, response) = (TxnRequest.Parser.ParseFrom(request.Span), TxnResponse.Parser.ParseFrom(result.Payload.Span));
+            if (request.Kind != CommandKind.Txn) return result;
+            var asked = TxnRequest.Parser.ParseFrom(request.Message.Span);
+            var response = TxnResponse.Parser.ParseFrom(result.Payload.Span);
             foreach (var (operation, outcome) in (response.Succeeded ? asked.Success : asked.Failure).Zip(response.Responses))
                 OmitLeases(operation.RequestRange, outcome.ResponseRange);
             return result with { Payload = response.ToByteArray() };

@@ -132,10 +132,10 @@ public sealed class LocalCopyTests
     {
         public int Queries { get; private set; }
 
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
         {
             Queries++;
             return inner.QueryAsync(query, consistency, cancellationToken);

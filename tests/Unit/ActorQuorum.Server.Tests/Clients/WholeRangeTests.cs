@@ -111,7 +111,7 @@ public sealed class WholeRangeTests : IAsyncLifetime
     private sealed class PageObserver(IStoreGateway inner, Func<RangeResponse, Task> action) : GatewayDecorator(inner)
     {
         public override async Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+            StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
         {
             var result = await base.QueryAsync(query, consistency, cancellationToken);
             if (!result.IsSuccess) return result;

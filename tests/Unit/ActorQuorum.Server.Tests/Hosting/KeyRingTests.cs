@@ -168,13 +168,13 @@ public sealed class KeyRingTests
 
         public QuorumException Outage { get; } = new(QuorumError.NoLeader, "no node answers");
 
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken)
         {
             Interlocked.Increment(ref _writes);
             return QueryAsync(command, default, cancellationToken);
         }
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             new TaskCompletionSource<CommandResult>().Task.WaitAsync(cancellationToken);
 
         public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>

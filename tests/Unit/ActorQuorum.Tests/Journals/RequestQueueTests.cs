@@ -30,10 +30,10 @@ public sealed class RequestQueueTests : IStoreGateway
         (await Should.ThrowAsync<QuorumException>(reads[^1].InTime())).Error.ShouldBe(QuorumError.NoLeader);
     }
 
-    Task<CommandResult> IStoreGateway.ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => Hold(true);
+    Task<CommandResult> IStoreGateway.ProposeAsync(StoreRequest command, CancellationToken cancellationToken) => Hold(true);
 
     Task<CommandResult> IStoreGateway.QueryAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) => Hold(false);
+        StoreRequest query, Consistency consistency, CancellationToken cancellationToken) => Hold(false);
 
     IAsyncEnumerable<StoreChanges> IWatchSource.WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         throw new NotSupportedException();

@@ -18,15 +18,15 @@ internal sealed class FakeLeaseGateway(Func<CommandKind, bool, bool> answers) : 
         Deliver(() => query.Done(answer));
     }
 
-    public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+    public async Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
         Answer(command, avoidsPool: false) ?? throw new QuorumException(QuorumError.TimedOut, "no answer");
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+    public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         ProposeAsync(query, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
-    private CommandResult? Answer(ReadOnlyMemory<byte> request, bool avoidsPool) =>
-        Command.TryDecode(request, out var kind, out _) && answers(kind, avoidsPool) ? new(0, null, 1, default) : null;
+    private CommandResult? Answer(StoreRequest request, bool avoidsPool) =>
+        answers(request.Kind, avoidsPool) ? new(0, null, 1, default) : null;
 }

@@ -27,10 +27,10 @@ internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
 
     public int OpenWatches { get; private set; }
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+    public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
         SendAsync(command, () => inner.ProposeAsync(command, cancellationToken), cancellationToken);
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+    public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         SendAsync(query, () => inner.QueryAsync(query, consistency, cancellationToken), cancellationToken);
 
     public async IAsyncEnumerable<StoreChanges> WatchAsync(
@@ -53,14 +53,13 @@ internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
         }
     }
 
-    private async Task<CommandResult> SendAsync(ReadOnlyMemory<byte> request, Func<Task<CommandResult>> send, CancellationToken stop)
+    private async Task<CommandResult> SendAsync(StoreRequest request, Func<Task<CommandResult>> send, CancellationToken stop)
     {
         (++Requests).ShouldBeLessThan(1000, "the requests do not end");
-        Command.TryDecode(request, out var kind, out _).ShouldBeTrue();
-        if (BeforeAsync is not null) await BeforeAsync(kind, stop);
+        if (BeforeAsync is not null) await BeforeAsync(request.Kind, stop);
         stop.ThrowIfCancellationRequested();
         var result = await send();
-        if (AfterAsync is not null) await AfterAsync(kind, stop);
+        if (AfterAsync is not null) await AfterAsync(request.Kind, stop);
         return ChangeResult?.Invoke(result) ?? result;
     }
 }

@@ -85,7 +85,7 @@ public sealed class LockNameTests : IAsyncLifetime
         private int _queries;
 
         public override async Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+            StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
         {
             if (++_queries == 2) await beforeSecondQuery();
             return await base.QueryAsync(query, consistency, cancellationToken);

@@ -126,14 +126,14 @@ public sealed class RenewedLeaseTests
 
         public Func<Task<CommandResult>> KeepAlive { get; set; } = () => throw new QuorumException(QuorumError.NoLeader, "nobody leads");
 
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken)
         {
             BeforeAnswer();
             BeforeAnswer = () => { };
             return Task.FromResult(LeaseResult);
         }
 
-        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
         {
             Interlocked.Increment(ref _keepAlives);
             return KeepAlive();

@@ -17,17 +17,17 @@ internal sealed class UnreliableGateway(IQuorumNode node) : IStoreGateway
 
     public bool AreWatchesSilent { get; init; }
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken)
     {
-        if (NextTransaction is not { } send || GetKind(command) != CommandKind.Txn)
+        if (NextTransaction is not { } send || command.Kind != CommandKind.Txn)
             return _gateway.ProposeAsync(command, cancellationToken);
         NextTransaction = null;
         return send(() => _gateway.ProposeAsync(command, default));
     }
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+    public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
     {
-        if (GetKind(query) == CommandKind.LeaseKeepAlive) Interlocked.Increment(ref _keepAlives);
+        if (query.Kind == CommandKind.LeaseKeepAlive) Interlocked.Increment(ref _keepAlives);
         return _gateway.QueryAsync(query, consistency, cancellationToken);
     }
 
@@ -39,6 +39,4 @@ internal sealed class UnreliableGateway(IQuorumNode node) : IStoreGateway
         await Task.Delay(Timeout.Infinite, cancellationToken);
         yield break;
     }
-
-    private static CommandKind GetKind(ReadOnlyMemory<byte> command) => Command.TryDecode(command, out var kind, out _) ? kind : default;
 }

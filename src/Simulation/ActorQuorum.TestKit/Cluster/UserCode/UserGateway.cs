@@ -9,17 +9,17 @@ namespace ActorQuorum.TestKit.Cluster.UserCode;
 /// </summary>
 internal sealed class UserGateway(IStoreGateway inner, UserProcess owner) : GatewayDecorator(inner)
 {
-    public override Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    public override Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return owner.Calls.Track(command, CallKind.Write, () => base.ProposeAsync(command, cancellationToken));
+        return owner.Calls.Track(command.ToCommand(), CallKind.Write, () => base.ProposeAsync(command, cancellationToken));
     }
 
-    public override Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+    public override Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
     {
         CheckOwner();
         var kind = consistency == Consistency.Serializable ? CallKind.SerializableRead : CallKind.Read;
-        return owner.Calls.Track(query, kind, () => base.QueryAsync(query, consistency, cancellationToken));
+        return owner.Calls.Track(query.ToCommand(), kind, () => base.QueryAsync(query, consistency, cancellationToken));
     }
 
     public override IAsyncEnumerable<StoreChanges> WatchAsync(

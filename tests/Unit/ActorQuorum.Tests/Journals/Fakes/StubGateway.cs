@@ -8,9 +8,9 @@ internal sealed class StubGateway(Func<Task<CommandResult>> answer) : IStoreGate
 {
     public static CommandResult Success { get; } = new(0, null, 1, default);
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => answer();
+    public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) => answer();
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+    public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         answer();
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
