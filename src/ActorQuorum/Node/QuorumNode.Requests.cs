@@ -4,8 +4,8 @@ using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum;
@@ -15,12 +15,13 @@ namespace ActorQuorum;
 // application's requests complete individually.
 public sealed partial class QuorumNode : IUrgentQueryHandler
 {
-    private const int MaxQueryAttempts = 3;
-
     private readonly CompletionBatcher _batcher = new();
 
-    /// <summary>The delegate for <c>ReadAsync</c>, cached to avoid an allocation for each query.</summary>
-    private Func<KeyValueView, LocalCall, ValueTask<CommandResult>> ReadView => field ??= ReadAsync;
+    // Expensive writes are proposed one at a time. Once in the log, a write delays all later ones, so the other expensive writes wait here,
+    // where cheap writes can overtake them.
+#pragma warning disable CA2213 // A SemaphoreSlim needs no disposal unless its wait handle is used.
+    private readonly SemaphoreSlim _expensiveWriteSlot = new(1);
+#pragma warning restore CA2213
 
     /// <inheritdoc/>
     public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
@@ -76,9 +77,35 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
                 .ConfigureAwait(false);
         }
 
-        return isExpensive
-            ? await ProposeExpensiveAsync(call.Payload, call.MaxWait, call.CancellationToken).ConfigureAwait(false)
-            : await _instance.AskAsync(call).ConfigureAwait(false);
+        return isExpensive ? await ProposeExpensiveAsync(call).ConfigureAwait(false) : await _instance.AskAsync(call).ConfigureAwait(false);
+    }
+
+    private async Task<CommandResult> ProposeExpensiveAsync(LocalCall call)
+    {
+        var token = call.CancellationToken;
+        if (!await _expensiveWriteSlot.WaitAsync(_options.Limits.RequestTimeout, token).ConfigureAwait(false)) throw CreateOverloaded();
+        try
+        {
+            // Wait until all committed commands are applied, including an expensive one whose caller timed out and released the slot, so
+            // that expensive commands cannot pile up in the log. Then reject the command if it costs too much.
+            var instance = _instance;
+            await instance.AskAsync(new(RequestKind.Query, ReadProbe.Barrier, token) { MaxWait = call.MaxWait }).ConfigureAwait(false);
+            var view = instance.Actors.View.State.View;
+            if (await Scheduler.RunOnNewThread(() => view.RejectIfExcessive(call.Payload)).ConfigureAwait(false) is { } rejection)
+                return rejection;
+            token.ThrowIfCancellationRequested();
+            return await instance.AskAsync(new(RequestKind.Command, call.Payload, token)).ConfigureAwait(false);
+        }
+        catch (ValueUnavailableException failure)
+        {
+            throw failure.Problem == ValueProblem.Corrupt ? ValueReader.IndexCorruptError(failure) : CreateOverloaded();
+        }
+        finally
+        {
+            _expensiveWriteSlot.Release();
+        }
+
+        QuorumException CreateOverloaded() => CreateRejection(QuorumError.Overloaded, QueryExecutor.OverloadedMessage);
     }
 
     private ValueTask<CommandResult> QueryAsync(
@@ -87,7 +114,7 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
     {
         var call = new LocalCall(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, query, cancellationToken)
         {
-            Consistency = consistency, Batches = batcher, Read = ReadView, Requester = requester,
+            Consistency = consistency, Batches = batcher, Requester = requester,
         };
         return call is { Kind: RequestKind.Query, Consistency: Consistency.Serializable }
             ? QueryLocallyAsync(call)
@@ -105,42 +132,7 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
 
         // Read the published state (an immutable view of the store) directly if it is available. Otherwise go through the actors.
         return instance.TryRead() is { } view
-            ? await ReadAsync(view, call with { Reader = instance.Reader }).ConfigureAwait(false)
+            ? await instance.Queries.ExecuteAsync(view, call).ConfigureAwait(false)
             : await instance.AskAsync(call).ConfigureAwait(false);
-    }
-
-    /// <summary>
-    /// Runs a query inline if it is cheap and its data is cached. Otherwise, and for every hash, continues on another thread.
-    /// </summary>
-    private ValueTask<CommandResult> ReadAsync(KeyValueView view, LocalCall call)
-    {
-        long? steps = null;
-        if (!Command.TryDecode(call.Payload, out var kind, out _) || kind != CommandKind.HashKV)
-        {
-            if (ValueReader.TryAtOnce((view, call.Payload), static read => read.view.Query(read.Payload), out var spent) is { } result)
-                return new(result);
-            steps = spent;
-        }
-
-        return FinishReadAsync(QueryOnThreadAsync(view, call, steps), view.Revision, call);
-    }
-
-    private async ValueTask<CommandResult> FinishReadAsync(Task<CommandResult> reading, long revision, LocalCall call)
-    {
-        try
-        {
-            return await reading.ConfigureAwait(false);
-        }
-        catch (ValueUnavailableException failure)
-        {
-            // A compaction may have deleted the value during the read. Retry on the latest state, which no longer refers to a compacted
-            // value.
-            if (call.Attempts + 1 < MaxQueryAttempts)
-                return await _instance.AskAsync(call with { Attempts = call.Attempts + 1 }).ConfigureAwait(false);
-            return failure.Problem == ValueProblem.Corrupt
-                ? Rejection.ValueLost.At(revision)
-                : throw CreateRejection(
-                    QuorumError.TimedOut, "the values were compacted while they were read; retry, or ask for fewer keys");
-        }
     }
 }

@@ -54,7 +54,6 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         _services = services with { Origin = this };
         _options = services.Options;
         _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
-        _hashRateLimiter = new(_options.Snapshot.RateBytes, services.Time);
         _certificates = new(_options.Name, () => Problems, TimeProvider.System)
         {
             DataDirectory = _options.Storage == StorageKind.Disk ? _options.DataDirectory : null,

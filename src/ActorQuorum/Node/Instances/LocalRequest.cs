@@ -1,5 +1,4 @@
 using System.Threading.Tasks.Sources;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Remoting.Messages;
@@ -23,29 +22,20 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
     /// <summary>Completes the call as part of a batch. Null if the caller's continuation might block.</summary>
     public CompletionBatcher? Batches { get; init; }
 
-    /// <summary>Executes a query on the state that the actors have chosen for it. It never runs inside an actor.</summary>
-    public Func<KeyValueView, LocalCall, ValueTask<CommandResult>>? Read { get; init; }
-
-    /// <summary>Reads large values from the disk of the <c>RaftInstance</c> that handles the call.</summary>
-    public ValueReader? Reader { get; init; }
-
     /// <summary>The remote client that sent a query. Null for the application that embeds the node.</summary>
     public Requester? Requester { get; init; }
-
-    /// <summary>The number of earlier attempts at this query.</summary>
-    public int Attempts { get; init; }
 }
 
 /// <summary>
 /// A pooled <see cref="IValueTaskSource{TResult}"/> that carries one <see cref="LocalCall"/> to the NodeActor, and its result back to the
-/// caller.
+/// caller. For a query, the NodeActor responds with a state of the store, on which the <see cref="QueryExecutor"/> computes the result.
 /// </summary>
 /// <remarks>
 /// The caller must await it exactly once, which releases its admission permit and the memory reserved for a large result. The call
 /// completes with the first of three events: the NodeActor's response, a cancellation, or the node's termination. The object is reused only
 /// in the first case, so that a late response cannot reach the next caller.
 /// </remarks>
-internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory)
+internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory, QueryExecutor queries)
     : IReplyTo, IThreadPoolWorkItem, IValueTaskSource<CommandResult>
 {
     private ManualResetValueTaskSourceCore<CommandResult> _completion;
@@ -168,7 +158,7 @@ internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory)
     {
         try
         {
-            _outcome = await _call.Read!(view, _call).ConfigureAwait(false);
+            _outcome = await queries.ExecuteAsync(view, _call).ConfigureAwait(false);
         }
 #pragma warning disable CA1031 // The caller gets the exception.
         catch (Exception failure)

@@ -6,7 +6,7 @@ namespace ActorQuorum.Node.Instances;
 /// The object pool of a node's <see cref="LocalRequest"/>s. It also tracks those in use, so that they can be failed when the actors stop
 /// without responding.
 /// </summary>
-internal sealed class LocalRequestPool(MemoryBudget memory)
+internal sealed class LocalRequestPool(MemoryBudget memory, QueryExecutor queries)
 {
     public const int MaxUnused = 1024;
 
@@ -18,7 +18,7 @@ internal sealed class LocalRequestPool(MemoryBudget memory)
     {
         lock (_gate)
         {
-            if (!_unused.TryPop(out var request)) _all.Add(request = new(this, memory));
+            if (!_unused.TryPop(out var request)) _all.Add(request = new(this, memory, queries));
             return request;
         }
     }

@@ -19,13 +19,15 @@ internal sealed partial class RaftInstance
 
     private readonly LocalRequestPool _requestPool;
 
+    public QueryExecutor Queries { get; }
+
     /// <summary>Sends a call to the actors. Await the result exactly once, which also releases the permit.</summary>
     public ValueTask<CommandResult> AskAsync(in LocalCall call, PendingRequestLimiter.Permit? permit = null)
     {
         try
         {
             var request = _requestPool.Rent();
-            var completion = request.Open(call with { Reader = Reader }, permit);
+            var completion = request.Open(call, permit);
 
             // The request is registered before this check, so that a concurrent shutdown cannot miss it.
             if (HasEnded && CreateRejection("the node has stopped") is var rejection) request.Abandon(rejection.Error, rejection.Message);
@@ -48,8 +50,14 @@ internal sealed partial class RaftInstance
     {
         if (!Actors.View.CatchUp.IsComplete) return null;
         var watched = _store.Watches.Source.History.Revision;
+        return GetServableState() is { } view && view.Revision >= watched ? view : null;
+    }
+
+    private KeyValueView? GetServableState()
+    {
+        // Take the state first, because a shutdown and a divergence are both flagged before a wrong state is published.
         var view = Actors.View.State.View;
-        return view.Revision >= watched && _reason is null && !HasEnded && !Actors.Replica.IsDivergent ? view : null;
+        return _reason is null && !HasEnded && !Actors.Replica.IsDivergent ? view : null;
     }
 
     /// <inheritdoc cref="IUrgentQueryHandler.QueryWithoutPool"/>

@@ -37,7 +37,10 @@ internal sealed partial class RaftInstance
         NodeLifetimeServices services, IInstanceEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
         StartupAuthGuard auth)
     {
-        _requestPool = new(services.Memory);
+        Queries = new(
+            store.Watches.Reader, GetServableState, new(services.Options.Snapshot.RateBytes, services.Time), services.Metrics,
+            services.Options.Limits.RequestTimeout, environment.Lifetime.Completion);
+        _requestPool = new(services.Memory, Queries);
         _auth = auth;
         _services = services;
         _environment = environment;

@@ -34,11 +34,7 @@ internal sealed class StartupMonitor
             if (poll.FindCommitIndex(core.Leader) is { } index) return index;
 
             // The status poll times out on a slow link. A linearizable read waits longer, and succeeds once this node has caught up.
-            var barrier = new LocalCall(RequestKind.Query, ReadProbe.Barrier, CancellationToken.None)
-            {
-                Read = static (view, call) => new(view.Query(call.Payload)),
-            };
-            await instance.AskAsync(barrier).ConfigureAwait(false);
+            await instance.AskAsync(new(RequestKind.Query, ReadProbe.Barrier, CancellationToken.None)).ConfigureAwait(false);
             return instance.Actors.View.State.AppliedIndex;
         }
         catch (QuorumException)

@@ -4,6 +4,7 @@ using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Tests.Node.Instances;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachine;
@@ -94,7 +95,7 @@ public sealed class ResponseMemoryTests
     public async Task An_answer_counts_against_the_budget_until_its_caller_receives_it()
     {
         var result = _store.Apply(1, PutAndRead("a0"));
-        var (pool, work) = (new LocalRequestPool(_memory), new Queue<IThreadPoolWorkItem>());
+        var (pool, work) = (LocalRequestPools.Create(_memory), new Queue<IThreadPoolWorkItem>());
         var call = new LocalCall { Batches = new(1, new ManualTime(), work.Enqueue) };
         LocalRequest[] requests = [pool.Rent(), pool.Rent(), pool.Rent()];
         var answers = Array.ConvertAll(requests, request => request.Open(call).AsTask());

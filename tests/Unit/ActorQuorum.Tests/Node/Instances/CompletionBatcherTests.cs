@@ -1,5 +1,4 @@
 using ActorQuorum.Node.Instances;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Tests.Node.Instances;
@@ -47,7 +46,7 @@ public sealed class CompletionBatcherTests
         var batches = new CompletionBatcher(maxThreads, _time, _pool.Enqueue);
         for (var i = 0; i < count; i++)
         {
-            var request = new LocalRequestPool(MemoryBudget.Unlimited).Rent();
+            var request = LocalRequestPools.Create().Rent();
             request.Open(new() { Batches = batches }).AsTask().ContinueWith(
                 _ =>
                 {

@@ -1,5 +1,7 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Node.Instances;
-using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Tests.Node.Instances;
@@ -8,7 +10,7 @@ public sealed class LocalRequestTests
 {
     private static readonly CommandResult s_result = new(0, null, 1, default);
 
-    private readonly LocalRequestPool _pool = new(MemoryBudget.Unlimited);
+    private readonly LocalRequestPool _pool = LocalRequestPools.Create();
 
     [Fact]
     public async Task A_late_answer_to_an_abandoned_call_never_reaches_the_next_caller()
@@ -28,11 +30,15 @@ public sealed class LocalRequestTests
     [Fact]
     public async Task A_query_keeps_its_permit_until_its_read_has_ended()
     {
-        var (admission, request, read) = (new PendingRequestLimiter(1, 1), _pool.Rent(), new TaskCompletionSource<CommandResult>());
-        var answer = request.Open(new() { Read = (_, _) => new(read.Task) }, admission.TryEnter(1, out _)).AsTask();
+        var admission = new PendingRequestLimiter(1, 1);
+        var clock = new BlockedClock();
+        var request = LocalRequestPools.Create(hashClock: clock).Rent();
+        var hash = Command.Encode(CommandKind.HashKV, new HashKVRequest());
+        var answer = request.Open(new(RequestKind.Query, hash, default), admission.TryEnter(1, out _)).AsTask();
         request.RespondFrom(new KeyValueStore().View);
+        await clock.Entered.Task.WaitAsync(Eventually.Deadline);
         admission.IsIdle.ShouldBeFalse();
-        read.SetException(new IOException());
+        clock.Timestamp.SetException(new IOException());
         await Should.ThrowAsync<IOException>(answer);
         admission.IsIdle.ShouldBeTrue();
     }
@@ -44,5 +50,18 @@ public sealed class LocalRequestTests
         var burst = Rent();
         foreach (var request in burst) _pool.Return(request, isReusable: true);
         Rent().Intersect(burst).Count().ShouldBe(LocalRequestPool.MaxUnused);
+    }
+
+    private sealed class BlockedClock : TimeProvider
+    {
+        public TaskCompletionSource Entered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource<long> Timestamp { get; } = new();
+
+        public override long GetTimestamp()
+        {
+            Entered.TrySetResult();
+            return Timestamp.Task.GetAwaiter().GetResult();
+        }
     }
 }
