@@ -2,9 +2,9 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Doctor;
 

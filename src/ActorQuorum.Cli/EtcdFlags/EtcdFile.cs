@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Hocon;
-using ActorQuorum.TextFiles;
+using ActorQuorum.Platform.Files;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

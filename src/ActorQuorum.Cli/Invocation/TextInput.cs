@@ -1,5 +1,5 @@
 using ActorQuorum.Platform;
-using ActorQuorum.TextFiles;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Invocation;
 

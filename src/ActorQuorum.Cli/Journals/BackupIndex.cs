@@ -1,8 +1,8 @@
 using System.Text.Json;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Journals;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 
 namespace ActorQuorum.Cli.Journals;
 

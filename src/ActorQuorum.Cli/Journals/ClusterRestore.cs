@@ -2,9 +2,9 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Logging.Abstractions;
 

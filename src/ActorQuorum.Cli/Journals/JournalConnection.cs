@@ -1,7 +1,7 @@
 using ActorQuorum.Cli.Client;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Journals;

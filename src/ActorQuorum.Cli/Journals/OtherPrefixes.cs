@@ -1,6 +1,6 @@
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Journals;

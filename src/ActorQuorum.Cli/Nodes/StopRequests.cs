@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using ActorQuorum.TextFiles;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Nodes;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Platform;
 
@@ -99,7 +100,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     private ulong ReadLongVarint()
     {
-        IsMalformed |= !Platform.Varint.TryRead(_bytes, ref _position, out var value);
+        IsMalformed |= !Etcd.Varint.TryRead(_bytes, ref _position, out var value);
         return value;
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Platform;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 

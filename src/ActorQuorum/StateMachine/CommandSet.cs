@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Journal;
@@ -89,8 +90,8 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     private static int? GetLevelOfForm(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
         CommandKind.Txn when request.Span.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,
-        CommandKind.Append => AppendBatch.GetLevel(request.Span),
-        CommandKind.ChangeJournal when JournalChange.Read(request) is { Level: FeatureLevel.JournalLosses } => FeatureLevel.JournalLosses,
+        CommandKind.Append => JournalCommands.GetAppendLevel(request.Span),
+        CommandKind.ChangeJournal when JournalChange.Read(request)?.GetLevel() == FeatureLevel.JournalLosses => FeatureLevel.JournalLosses,
         CommandKind.Auth => GetLevelOfAuthChange(request.Span),
         _ => null,
     };

@@ -1,4 +1,4 @@
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Deduplication;

@@ -1,6 +1,6 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using Google.Protobuf;
 
 namespace ActorQuorum.Journals;

@@ -1,5 +1,5 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using Google.Protobuf;
 
 namespace ActorQuorum.Journals;

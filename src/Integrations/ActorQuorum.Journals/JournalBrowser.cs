@@ -1,9 +1,8 @@
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Mvcc;
 using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
@@ -24,7 +23,7 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
     /// <summary>Lists the key prefixes of all journals, with one read per journal.</summary>
     public static async IAsyncEnumerable<string> ListJournalsAsync(StoreReader reader)
     {
-        var remaining = PersistenceKeys.WithPrefix(ByteString.CopyFrom(CompactionWatermark.JournalRoot));
+        var remaining = PersistenceKeys.WithPrefix(ByteString.CopyFrom(PersistenceKeys.JournalRoot));
         while (await reader.FindFirstAsync(remaining, default).AnyContext() is { } key)
         {
             // A journal's keys have the form ROOT/PREFIX/REST. After finding one, skip all other keys of that journal.

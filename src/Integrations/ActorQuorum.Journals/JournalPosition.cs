@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 
 namespace ActorQuorum.Journals;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals;
@@ -53,7 +53,7 @@ internal sealed class RequestQueue
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 var result = await send().AnyContext();
-                if (result.Error != Rejection.NoMemory.Error || attempt == MaxAttempts) return result;
+                if (result.Error != EtcdErrors.NoMemory || attempt == MaxAttempts) return result;
             }
             catch (QuorumException e) when (e.Error == QuorumError.Overloaded && attempt < MaxAttempts)
             {

@@ -1,5 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 using Google.Protobuf;
 
 namespace ActorQuorum.Journals;

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.JournalFormats;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 using static ActorQuorum.Etcd.Compare.Types;
 
@@ -10,7 +10,7 @@ namespace ActorQuorum.Journals;
 /// <summary>Builds the comparisons and operations of the etcd-style transactions that the journal sends.</summary>
 internal static class Txn
 {
-    public const int MaxFlatOperations = TxnFields.OperationLimit;
+    public const int MaxFlatOperations = StoreTransaction.MaxOperations;
 
     /// <summary>
     /// The number of operations in each nested transaction. As in etcd, a parent and each of its children share one operation limit, so

@@ -1,4 +1,8 @@
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
+using ActorQuorum.Commands;
+using ActorQuorum.Stores;
+using Mono.Cecil;
 
 namespace ActorQuorum.Docs.Tests;
 
@@ -61,6 +65,39 @@ public sealed partial class LayerTests
             .Where(file => !folders.Contains(Path.GetRelativePath(root, Path.GetDirectoryName(file)!).Replace('\\', '/')))
             .Select(Path.GetFileNameWithoutExtension).Except([.. snapshots, .. room, "MaintenanceActor"]).ShouldBeEmpty();
     }
+
+    [Fact]
+    public void The_journal_does_not_depend_on_the_node() =>
+        ReadModule("ActorQuorum.Journals").AssemblyReferences.Select(assembly => assembly.Name)
+            .Where(name => name.StartsWith('A')).ShouldBe(["ActorQuorum.Abstractions"]);
+
+    [Theory]
+    [InlineData("ActorQuorum.Client")]
+    [InlineData("ActorQuorum.Journals")]
+    public void A_client_neither_encodes_nor_decodes_log_commands(string assembly)
+    {
+        string[] codecs = [nameof(Command), nameof(WriteEnvelope), nameof(Headroom)];
+
+        ReadModule(assembly).GetMemberReferences()
+            .Where(member => codecs.Contains(member.DeclaringType.Name) || member.Name == nameof(StoreRequest.ToCommand))
+            .Select(member => member.Name).Except([nameof(Command.IsForJournal)]).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void The_abstractions_open_their_internals_only_to_assemblies_that_use_an_internal_type()
+    {
+        const string Abstractions = "ActorQuorum.Abstractions";
+        var hidden = ReadModule(Abstractions).Types.Where(type => !type.IsPublic).Select(type => type.FullName).ToHashSet();
+        var friends = XDocument.Load(Path.Combine(Repository.SourceProjects[Abstractions], $"{Abstractions}.csproj"))
+            .Descendants("InternalsVisibleTo").SelectMany(item => item.Attribute("Include")!.Value.Split(';')).ToList();
+
+        friends.ShouldNotBeEmpty();
+        friends.Where(friend => !ReadModule(friend).GetTypeReferences()
+            .Any(type => type.Scope.Name == Abstractions && hidden.Contains(type.FullName))).ShouldBeEmpty();
+    }
+
+    private static ModuleDefinition ReadModule(string assembly) =>
+        ModuleDefinition.ReadModule(Path.Combine(AppContext.BaseDirectory, $"{assembly}.dll"), new() { InMemory = true });
 
     private static string TopOf(string folder) => folder.Split('/')[0];
 

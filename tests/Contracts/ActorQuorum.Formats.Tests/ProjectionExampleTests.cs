@@ -1,10 +1,10 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Formats.Tests.Harness;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Formats.Tests;

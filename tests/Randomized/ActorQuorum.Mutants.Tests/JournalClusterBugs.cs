@@ -18,7 +18,8 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
                 "record.IsContinuation ? AppendResult.Stored", "slice >= 0 ? AppendResult.Stored")),
         Bug("restored cluster takes an append", new Edit(Appends + "Events/AppendApplier.cs",
             "share.RaftId != batch.ClusterId", "share.Version < 0")),
-        Bug("seal forgets the cluster's data", new Edit(Appends + "Sharding/MapChange.cs", "leavesData: hasData ||", "leavesData:")),
+        Bug("seal forgets the cluster's data", new Edit(Appends + "Sharding/MapChangeApplier.cs",
+            "leavesData: hasData ||", "leavesData:")),
         Bug("old plugin reads a sealed head",
             new Edit(Appends + "Sharding/JournalRoutingGuard.cs", "range.Revision == 0", "range.Revision > 0")),
         Bug("reader keeps an old map",
@@ -28,7 +29,7 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
                 "_caughtUp.Contains(move.From)", "move.From >= 0")),
         Bug("recovery passes over lost events",
             new Edit(Slicing + "ChainReader.cs", "is { } problem && !ToleratesHoles", "is { } problem && to < 0")),
-        Bug("shared key keeps an erased id", new Edit(Appends + "Events/DeleteBatch.cs", "if (canErase &&", "if (revision < 0 &&")),
+        Bug("shared key keeps an erased id", new Edit(Appends + "Events/DeleteApplier.cs", "if (canErase &&", "if (revision < 0 &&")),
         Bug("purge leaves the value files",
             new Edit(Node + "Actors/Maintenance/FilePurger.cs", "number => number <= old.LastNumber", "number => number < 0")),
     ];

@@ -14,6 +14,7 @@ internal static class MeasuredCode
         ("leases", "src/ActorQuorum/BackgroundTasks/Leases"),
         ("leases", "src/ActorQuorum/StateMachine/Leases"),
         ("journal", "src/ActorQuorum/StateMachine/Journal"),
+        ("journal", "src/Client/ActorQuorum.Abstractions/JournalFormats"),
         ("journal", "src/Integrations/ActorQuorum.Journals"),
         ("state", "src/ActorQuorum/StateMachine"),
         ("requests", "src/ActorQuorum/Requests"),

@@ -1,10 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -76,7 +76,7 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
 
     public KeyValue? Get(ByteString key)
     {
-        var request = new RangeRequest { Key = key, Revision = JournalRoutingGuard.MappedRevision };
+        var request = new RangeRequest { Key = key, Revision = JournalRouting.MappedRevision };
         return RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, request)).Payload.Span).Kvs.FirstOrDefault();
     }
 

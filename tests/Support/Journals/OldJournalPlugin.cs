@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Journal;
 using Google.Protobuf;
 
 namespace ActorQuorum.Tests.Support;

@@ -6,9 +6,9 @@ using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Clusters;
 using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 

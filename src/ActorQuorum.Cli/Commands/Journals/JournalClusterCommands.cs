@@ -4,8 +4,8 @@ using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 

@@ -5,10 +5,10 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 

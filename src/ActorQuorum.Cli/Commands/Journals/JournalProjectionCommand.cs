@@ -2,10 +2,10 @@ using System.CommandLine;
 using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
@@ -24,7 +25,7 @@ internal sealed class IndexRepairServer(Replica replica, MaintenanceDiskQueue di
     private const int VersionBytes = 64;
 
     /// <summary>The keys of Akka.Persistence journals, which have their own compaction revision.</summary>
-    private static readonly KeyRange s_journals = new(CompactionWatermark.JournalRoot.ToArray(), CompactionWatermark.JournalEnd.ToArray());
+    private static readonly KeyRange s_journals = new(PersistenceKeys.JournalRoot.ToArray(), CompactionWatermark.JournalEnd.ToArray());
 
     private readonly HashSet<MemberId> _serving = [];
 

@@ -1,8 +1,7 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.BackgroundTasks.Alarms;
@@ -155,7 +154,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
         {
             CommandKind.Append => true,
             // Skip parsing if the request does not contain the prefix of journal keys anywhere.
-            _ when request.Span.IndexOf(CompactionWatermark.JournalRoot) < 0 => false,
+            _ when request.Span.IndexOf(PersistenceKeys.JournalRoot) < 0 => false,
             CommandKind.Put => PutGrowsJournal(request),
             CommandKind.Txn => TxnFields.Parse(request, out var txn) is null && GrowsJournal(txn.Body),
             _ => false,
@@ -175,5 +174,5 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     }
 
     private static bool PutGrowsJournal(ReadOnlyMemory<byte> request) =>
-        PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(CompactionWatermark.JournalRoot);
+        PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(PersistenceKeys.JournalRoot);
 }

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.BackgroundTasks.Journals;
 
@@ -24,6 +24,6 @@ internal sealed class DuplicateJournalWriteFilter(BackgroundTaskContext context)
 
     /// <summary>Whether a command writes to a journal. Akka.Persistence snapshots are written in transactions.</summary>
     private static bool IsJournalWrite(ReadOnlyMemory<byte> command) => Command.IsTxn(command)
-        ? command.Span.IndexOf(CompactionWatermark.JournalRoot) >= 0
+        ? command.Span.IndexOf(PersistenceKeys.JournalRoot) >= 0
         : command.Span is [_, var kind, ..] && Command.IsForJournal((CommandKind)kind);
 }

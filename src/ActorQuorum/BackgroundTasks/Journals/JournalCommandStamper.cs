@@ -1,10 +1,10 @@
 using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.BackgroundTasks.Journals;
 

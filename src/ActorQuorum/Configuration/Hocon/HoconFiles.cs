@@ -1,4 +1,4 @@
-using ActorQuorum.TextFiles;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Configuration.Hocon;
 

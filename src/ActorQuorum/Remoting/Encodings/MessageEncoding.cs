@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Mvcc;

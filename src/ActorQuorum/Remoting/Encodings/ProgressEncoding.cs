@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using static ActorQuorum.Platform.WireWriter;

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 
 namespace ActorQuorum.StateMachine.Mvcc;
 
@@ -8,11 +9,9 @@ namespace ActorQuorum.StateMachine.Mvcc;
 /// keeps its history.
 /// </summary>
 /// <param name="All">The compacted revision of the store.</param>
-/// <param name="Journals">The compaction revision of the keys with the prefix <see cref="JournalRoot"/>, or zero.</param>
+/// <param name="Journals">The compaction revision of the keys under <see cref="PersistenceKeys.JournalRoot"/>, or zero.</param>
 internal readonly record struct CompactionWatermark(long All, long Journals = 0)
 {
-    public static ReadOnlySpan<byte> JournalRoot => "akka-persistence/"u8;
-
     /// <summary>The exclusive end of the journal keys' range, because <c>0</c> is the character after <c>/</c>.</summary>
     public static ReadOnlySpan<byte> JournalEnd => "akka-persistence0"u8;
 
@@ -22,12 +21,13 @@ internal readonly record struct CompactionWatermark(long All, long Journals = 0)
     /// <summary>Rises with every compaction of either kind.</summary>
     public long Progress => All + Journals;
 
-    public static bool IsJournal(ReadOnlySpan<byte> key) => key.StartsWith(JournalRoot);
+    public static bool IsJournal(ReadOnlySpan<byte> key) => key.StartsWith(PersistenceKeys.JournalRoot);
 
     /// <summary>Returns the oldest revision at which the key can be read.</summary>
     public long For(ReadOnlySpan<byte> key) => Journals > 0 && IsJournal(key) ? Highest : All;
 
-    public long For(in KeyInterval keys) => Journals > 0 && keys.Contains(JournalRoot) ? Highest : For(keys.Start.Span);
+    public long For(in KeyInterval keys) =>
+        Journals > 0 && keys.Contains(PersistenceKeys.JournalRoot) ? Highest : For(keys.Start.Span);
 }
 
 /// <summary>The compaction state of the Akka.Persistence journals' keys.</summary>

@@ -67,10 +67,7 @@ internal sealed record Rejection(int Code, string Error)
         new(InvalidArgument, "actorquorum: the transaction would visit too much data; use fewer or smaller ranges");
 
     /// <summary>The response to a query does not currently fit into the client memory budget.</summary>
-    public static Rejection NoMemory { get; } = new(
-        ResourceExhausted,
-        "actorquorum: there is no memory for the answer now (limits.client-memory); "
-        + "ask for fewer keys at a time, or retry the request later");
+    public static Rejection NoMemory { get; } = new(ResourceExhausted, EtcdErrors.NoMemory);
 
     /// <summary>
     /// The command was applied, but its response does not fit into the client memory budget. Clients must not assume that it failed.

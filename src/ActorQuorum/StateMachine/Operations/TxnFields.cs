@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.StateMachine.Operations;
 
@@ -13,7 +14,7 @@ internal readonly struct TxnFields
     /// The maximum number of comparisons, and of operations in each branch. A nested txn gets only the part of the limit that its
     /// parent has not used, so this also bounds the nesting depth.
     /// </summary>
-    public const int OperationLimit = 128;
+    public const int OperationLimit = StoreTransaction.MaxOperations;
 
     /// <summary>The operation limit for a "wide" request, which is one that begins with <see cref="WidePrefix"/>.</summary>
     public const int WideLimit = 1_000_000;

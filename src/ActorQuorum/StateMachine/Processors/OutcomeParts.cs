@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Platform;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Processors;

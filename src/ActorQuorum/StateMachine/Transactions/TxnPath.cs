@@ -1,3 +1,4 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
@@ -109,7 +110,7 @@ internal sealed class TxnPath
     private void RecordOldRead(in RangeFields range)
     {
         _oldestRead = Math.Min(_oldestRead, range.Revision);
-        if (CompactionWatermark.IsJournal(range.Interval.Start.Span) || range.Interval.Contains(CompactionWatermark.JournalRoot))
+        if (CompactionWatermark.IsJournal(range.Interval.Start.Span) || range.Interval.Contains(PersistenceKeys.JournalRoot))
             _oldestJournalRead = Math.Min(_oldestJournalRead, range.Revision);
     }
 

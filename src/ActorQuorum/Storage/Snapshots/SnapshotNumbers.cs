@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using ActorQuorum.Platform;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Durability.Snapshots;
 

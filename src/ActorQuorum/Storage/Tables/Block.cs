@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using ActorQuorum.Platform;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Durability.Tables;
 

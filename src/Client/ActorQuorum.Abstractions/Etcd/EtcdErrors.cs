@@ -24,6 +24,10 @@ internal static class EtcdErrors
     public const string OldCredentials = "etcdserver: revision of auth store is old";
     public const string BadToken = "etcdserver: invalid auth token";
 
+    public const string NoMemory =
+        "actorquorum: there is no memory for the answer now (limits.client-memory); "
+        + "ask for fewer keys at a time, or retry the request later";
+
     /// <summary>The start of each message that reports a successful write whose response is not available.</summary>
     public const string TookEffect = "actorquorum: the request took effect";
 

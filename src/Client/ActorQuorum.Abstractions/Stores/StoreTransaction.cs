@@ -14,6 +14,9 @@ namespace ActorQuorum.Stores;
 /// </remarks>
 public sealed class StoreTransaction
 {
+    /// <summary>etcd's limit for the comparisons, and for the operations of each branch.</summary>
+    internal const int MaxOperations = 128;
+
     private List<(int Index, StoreCondition Condition)>? _unresolved;
 
     internal TxnRequest Request { get; } = new();

@@ -1,5 +1,5 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 using Akka.Configuration;
 using Akka.Persistence.Hosting;
 

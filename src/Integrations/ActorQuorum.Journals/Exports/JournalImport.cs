@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
@@ -6,7 +7,6 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.Exports;
 

@@ -1,10 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.PersistenceIds;
 

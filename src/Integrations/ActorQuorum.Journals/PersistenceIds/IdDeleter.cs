@@ -1,9 +1,9 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.PersistenceIds;
 

@@ -1,11 +1,9 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Journal.Changes;
-using ActorQuorum.StateMachine.Journal.Slots;
 
 namespace ActorQuorum.Journals.Projections;
 

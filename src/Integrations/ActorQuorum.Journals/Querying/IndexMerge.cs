@@ -1,6 +1,6 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.Querying;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Slicing;

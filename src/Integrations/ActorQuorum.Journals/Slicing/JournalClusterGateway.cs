@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
@@ -26,7 +26,7 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
     /// The encoded field that flags a read as routed. It is placed before the request's own fields, and the last value wins in protobuf, so
     /// a request can override it with the token of a specific slice assignment.
     /// </summary>
-    private static readonly byte[] s_routedFlag = new RangeRequest { Revision = JournalRoutingGuard.MappedRevision }.ToByteArray();
+    private static readonly byte[] s_routedFlag = new RangeRequest { Revision = JournalRouting.MappedRevision }.ToByteArray();
 
     private IStoreGateway? _inner;
 
@@ -79,7 +79,7 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
 
         if (result.IsSuccess && Replacement is { } check) await check.OnResponseAsync(isWrite: consistency is null).AnyContext();
         if (result.Error is not { } error) return result;
-        if (error.Contains(JournalRoutingGuard.Misrouted.Error, StringComparison.Ordinal))
+        if (error.Contains(JournalRouting.MisroutedError, StringComparison.Ordinal))
         {
             await onMisrouted().AnyContext();
             throw new StaleRouteException();

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.Slicing;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Writing;

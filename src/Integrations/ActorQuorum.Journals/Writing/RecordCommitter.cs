@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Writing;

@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 
 namespace ActorQuorum.Journals.Writing;
 

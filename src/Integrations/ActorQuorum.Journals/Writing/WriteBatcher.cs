@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.Writing;
 

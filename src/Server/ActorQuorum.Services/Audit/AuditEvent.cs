@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Server.Solo.Wire;
-using ActorQuorum.StateMachine.Journal;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Audit;

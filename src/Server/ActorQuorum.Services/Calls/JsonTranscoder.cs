@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
-using ActorQuorum.Platform;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 

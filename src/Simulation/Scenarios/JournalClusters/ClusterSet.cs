@@ -1,9 +1,9 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;

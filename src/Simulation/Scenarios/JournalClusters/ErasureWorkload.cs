@@ -1,7 +1,7 @@
 using System.Text;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Journal;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
 using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Faults;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;

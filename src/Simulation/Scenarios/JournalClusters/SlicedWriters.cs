@@ -1,9 +1,9 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Journal;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
 using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.StateMachine.Journal;
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
@@ -47,7 +48,7 @@ internal sealed class FakeCluster
     /// Returns this cluster's <i>share</i>: its stored copy of the routing map, which assigns the journal's persistence IDs to clusters.
     /// Returns null if it has none.
     /// </summary>
-    public JournalShare? FindShare(PersistenceKeys keys) => JournalShare.Find(_store.View.Keys, keys.Share.Span);
+    public JournalShare? FindShare(PersistenceKeys keys) => _store.View.Keys.FindShare(keys.Share.Span);
 
     /// <summary>Returns the serial number of each stored event, with the revision at which it was stored.</summary>
     public IEnumerable<(int Serial, long Revision)> ListEvents(PersistenceKeys keys)

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 

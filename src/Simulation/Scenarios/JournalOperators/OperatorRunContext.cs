@@ -1,8 +1,8 @@
 using ActorQuorum.Core;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Programs;

@@ -1,6 +1,6 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 

@@ -1,7 +1,7 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 

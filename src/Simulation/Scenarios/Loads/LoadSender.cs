@@ -1,10 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit;

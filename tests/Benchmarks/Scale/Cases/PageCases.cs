@@ -1,7 +1,7 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Dashboard.Wire;
-using ActorQuorum.StateMachine.Journal;
 using Google.Protobuf;
 using Grpc.Core;
 using static ActorQuorum.Etcd.RangeRequest.Types;

@@ -1,11 +1,11 @@
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Proofs.Loads;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Chaos.Pressure;
 

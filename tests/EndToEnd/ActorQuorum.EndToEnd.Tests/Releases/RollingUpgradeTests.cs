@@ -4,10 +4,10 @@ using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Clusters;
 using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Locks;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Xunit.Abstractions;
 

@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Locks;
-using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Locks;
 using ActorQuorum.Tests.Models;

@@ -1,10 +1,10 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.PropertyTests.JournalReaders;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Models;
 

@@ -1,7 +1,7 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Models;
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Platform;

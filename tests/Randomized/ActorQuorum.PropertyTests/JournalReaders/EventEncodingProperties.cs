@@ -1,5 +1,5 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Models;
 using Google.Protobuf;

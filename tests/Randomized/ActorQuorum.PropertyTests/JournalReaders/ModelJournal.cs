@@ -1,11 +1,11 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Models;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;

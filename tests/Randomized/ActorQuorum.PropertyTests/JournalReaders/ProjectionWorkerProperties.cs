@@ -1,7 +1,7 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Models;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;

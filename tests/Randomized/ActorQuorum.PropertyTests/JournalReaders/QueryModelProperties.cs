@@ -1,12 +1,11 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Models;
 
@@ -100,7 +99,7 @@ internal sealed class QueryModelProperties(Random random)
         (await new SlicedBrowser(Open().Router).SummarizeAsync(id)).Highest.ShouldBe(_heads.GetValueOrDefault(id));
         var sizeBytes = _site.List("e").Sum(entry => entry.Key.Length + entry.Value.Length);
         (await new SlicedBrowser(Open().Router).MeasureAsync('e', default)).ShouldBe((_events.Count, sizeBytes));
-        await _site.Open("first").PutAsync((byte[])[.. CompactionWatermark.JournalRoot, .. random.OneIn(2) ? "a"u8 : "no name/e"u8], "");
+        await _site.Open("first").PutAsync((byte[])[.. PersistenceKeys.JournalRoot, .. random.OneIn(2) ? "a"u8 : "no name/e"u8], "");
         List<string> journals = [];
         await foreach (var prefix in JournalBrowser.ListJournalsAsync(new(_site.Open("first")))) journals.Add(prefix);
         journals.ShouldBe([_site.Keys[0].Prefix]);

@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.PropertyTests.Lsm;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Models;
 

@@ -1,10 +1,9 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Journal.Slots;
 using ActorQuorum.Tests.Models;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 

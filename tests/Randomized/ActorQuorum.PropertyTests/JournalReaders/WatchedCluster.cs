@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;

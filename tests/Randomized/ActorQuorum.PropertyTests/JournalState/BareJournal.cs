@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Journal;
 using Google.Protobuf;
 
 namespace ActorQuorum.PropertyTests.JournalState;

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Models;
@@ -129,7 +130,7 @@ internal sealed class JournalEncodingProperties(Random random)
         }
 
         var batch = AppendBatch.Read(request.ToValue().Memory);
-        (batch is null, AppendBatch.GetLevel(request.Written)).ShouldBe((excess > 0, level));
+        (batch is null, JournalCommands.GetAppendLevel(request.Written)).ShouldBe((excess > 0, level));
         batch?.Records[0].KnownWriter.ShouldBe(known);
     }
 

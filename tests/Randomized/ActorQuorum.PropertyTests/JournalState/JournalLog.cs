@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.PropertyTests.Commands;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
@@ -147,7 +148,7 @@ internal sealed class JournalLog
     {
         var key = PickKey();
         var token = _journal.Read(Keys.Share, stored => JournalShare.Decode(default, stored.Value.Span))?.Token
-            ?? JournalRoutingGuard.ToToken(1);
+            ?? JournalRouting.ToToken(1);
         var end = _random.Pick<byte[]>([], [.. key, 0], [.. key, 1], [.. key, 0, 0]);
         var revision = _random.Pick(0, 0, 0, -1, token, token - 1);
         return Command.Encode(CommandKind.Range, new RangeRequest { Key = key, RangeEnd = ByteString.CopyFrom(end), Revision = revision });

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Models;
 
 namespace ActorQuorum.PropertyTests.JournalState;

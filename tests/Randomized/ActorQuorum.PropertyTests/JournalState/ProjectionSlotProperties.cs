@@ -1,8 +1,6 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Journal.Changes;
-using ActorQuorum.StateMachine.Journal.Slots;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Tests.Models;
 using Google.Protobuf;

@@ -1,6 +1,7 @@
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.PropertyTests.Commands;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth.Stored;

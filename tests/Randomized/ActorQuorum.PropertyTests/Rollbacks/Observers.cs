@@ -1,8 +1,8 @@
 using ActorQuorum.Copies;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.StateMachine.Journal.Slots;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;

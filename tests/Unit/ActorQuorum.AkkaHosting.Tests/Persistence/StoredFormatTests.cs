@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Akka.Persistence;
 using Akka.Persistence.Journal;

@@ -1,10 +1,10 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
@@ -9,7 +10,6 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;

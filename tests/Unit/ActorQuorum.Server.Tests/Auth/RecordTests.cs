@@ -2,11 +2,11 @@ using ActorQuorum.Client;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Server.Audit;
 using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.StateMachine.Journal;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;

@@ -1,10 +1,10 @@
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Server.Tests.Clients;

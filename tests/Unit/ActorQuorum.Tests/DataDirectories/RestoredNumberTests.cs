@@ -2,9 +2,9 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Disk;
 
@@ -55,7 +55,7 @@ public sealed class RestoredNumberTests
 
         var second = new FreshNumbers(s_saved.AddMinutes(10)).SkipWhileRunning(first).ApplyTo(first);
 
-        (second - first).ShouldBeGreaterThan(OffsetIssuer.MinSkippedRevisions);
+        (second - first).ShouldBeGreaterThan(IssuedOffsets.MinSkippedRevisions);
     }
 
     [Fact]

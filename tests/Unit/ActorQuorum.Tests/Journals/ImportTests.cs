@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
 
 namespace ActorQuorum.Tests.Journals;

@@ -1,9 +1,9 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Lsm;
 

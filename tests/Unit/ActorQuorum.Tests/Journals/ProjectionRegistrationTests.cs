@@ -1,6 +1,6 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Journal.Slots;
 using ActorQuorum.Tests.Journals.Fakes;
 
 namespace ActorQuorum.Tests.Journals;

@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
 
 namespace ActorQuorum.Tests.Journals;

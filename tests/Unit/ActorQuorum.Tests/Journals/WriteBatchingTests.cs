@@ -1,5 +1,5 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;
 

@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;

@@ -1,11 +1,11 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Tests.Models;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using ActorQuorum.Configuration;
-using ActorQuorum.TextFiles;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Tests.Settings;
 

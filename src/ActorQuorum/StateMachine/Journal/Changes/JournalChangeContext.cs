@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 using Google.Protobuf;
@@ -32,7 +33,7 @@ internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys
     /// <summary>Whether the feature level permits projections.</summary>
     public bool HasProjections { get; init; }
 
-    /// <summary>Whether the feature level permits <see cref="Slots.SlotCounters.Dropped"/>.</summary>
+    /// <summary>Whether the feature level permits <see cref="SlotCounters.Dropped"/>.</summary>
     public bool RecordsDroppedEvents { get; init; }
 
     /// <summary>See <see cref="IssueContext.SkippedTo"/>.</summary>

@@ -1,10 +1,12 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Transactions;
+using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Journal;
 
@@ -28,15 +30,25 @@ internal static class JournalCommands
         _ => RecordTrim.Read(request)?.Keys,
     };
 
+    /// <summary>Returns the feature level that an append needs.</summary>
+    public static int GetAppendLevel(ReadOnlySpan<byte> request)
+    {
+        var flags = AppendBatch.ReadFlags(request);
+        if ((flags & AppendBatch.StrictFlag) == 0) return FeatureLevel.Appends;
+        return (flags & AppendBatch.WritersFlag) == 0 ? FeatureLevel.StrictAppends : FeatureLevel.IdRecords;
+    }
+
     /// <summary>
     /// Returns the request, or an empty (malformed) one if it needs a higher feature level, so that this member rejects it exactly as older
-    /// members do.
+    /// members do, and as it did itself when it first applied a stored log.
     /// </summary>
-    public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) =>
-        kind == CommandKind.ChangeJournal && level < FeatureLevel.Current
-        && JournalChange.Read(request)?.Level > Math.Max(level, FeatureLevel.IdRecords)
-            ? default
-            : AppendBatch.AtLevel(level, kind, request);
+    public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
+    {
+        CommandKind.ChangeJournal when level < FeatureLevel.Current
+            && JournalChange.Read(request)?.GetLevel() > Math.Max(level, FeatureLevel.IdRecords) => default,
+        CommandKind.Append when GetAppendLevel(request.Span) > Math.Max(level, FeatureLevel.Appends) => default,
+        _ => request,
+    };
 
     /// <summary>Applies a command. <paramref name="lastSkip"/> is the revision to which the store has last skipped, or zero.</summary>
     /// <exception cref="ValueUnavailableException">A needed value is not cached or is corrupt. The index is unchanged.</exception>
@@ -54,8 +66,10 @@ internal static class JournalCommands
                 CommandKind.Append => Append(index, request, revision, level, skippedTo),
                 CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision, canErase: supportsMultipleClusters),
                 CommandKind.MapJournal => MapChange.Read(request)?.Apply(index, revision, level >= FeatureLevel.IdRecords),
-                CommandKind.PurgeJournal => JournalPurge.Read(request)?.Begin(index, revision),
-                CommandKind.NoteDelete => DeleteMarker.Read(request)?.Apply(index, revision),
+                CommandKind.PurgeJournal => JournalPurge.Read(request) is { } purge ? BeginPurge(index, purge, revision) : null,
+                CommandKind.NoteDelete => DeleteMarker.Read(request) is { } marker
+                    ? PutAndReturnRevision(index, marker.Keys.DeleteMarkerKey(marker.Id), marker.EncodeValue(), revision)
+                    : null,
                 CommandKind.ChangeJournal => JournalChange.Read(request)?.Apply(index, revision, level, skippedTo),
                 _ => RecordTrim.Read(request)?.Apply(index, revision),
             };
@@ -75,7 +89,21 @@ internal static class JournalCommands
     private static WriteOutcome? Append(IKeyIndex index, ReadOnlyMemory<byte> request, long revision, int level, long? skippedTo)
     {
         if (AppendBatch.Read(request) is not { } batch) return null;
-        var share = level >= FeatureLevel.JournalClusters ? JournalShare.Find(index, batch.Keys.Share.Span) : null;
+        var share = level >= FeatureLevel.JournalClusters ? index.FindShare(batch.Keys.Share.Span) : null;
         return new AppendApplier(index, batch, revision, share, hasIdRecords: level >= FeatureLevel.IdRecords, skippedTo).Apply();
+    }
+
+    /// <summary>
+    /// Creates a revision by writing the dummy key <c>z</c>. A purge needs a revision after the deletes, because compacting to a revision
+    /// keeps that revision's tombstones. The sender cannot use a plain put for this, because a full store would reject it.
+    /// </summary>
+    private static WriteOutcome BeginPurge(IKeyIndex index, JournalPurge purge, long revision) =>
+        PutAndReturnRevision(index, purge.Keys.Key('z'), PackedWriter.Empty.Memory, revision);
+
+    private static WriteOutcome PutAndReturnRevision(IKeyIndex index, ByteString key, ReadOnlyMemory<byte> value, long revision)
+    {
+        index.Put(key.Span, value, revision);
+        var response = RevisionResponse.Encode(revision);
+        return new(null, new(response.Length, response), HasChanged: true);
     }
 }

@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Journal.Slots;
+using ActorQuorum.JournalFormats;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Journal.Changes;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Transactions;
@@ -52,7 +53,6 @@ internal sealed class AppendApplier(
     /// <summary>For each record, the distance of its last event from the first offset.</summary>
     private readonly int[] _positions = new int[batch.Records.Length];
 
-    /// <inheritdoc cref="DeleteBatch.Apply"/>
     /// <summary>Applies the batch and returns its results, or a rejection if it was sent to the wrong cluster.</summary>
     /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
     public WriteOutcome Apply()

@@ -1,3 +1,4 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Operations;
 
@@ -17,7 +18,7 @@ internal static class OutdatedPluginGuard
         FailedPrecondition, "actorquorum: the application's journal plugin is too old for this cluster; update its ActorQuorum packages");
 
     public static Rejection? CheckAppend(ReadOnlySpan<byte> request) =>
-        AppendBatch.GetLevel(request) < FeatureLevel.IdRecords ? Outdated : null;
+        JournalCommands.GetAppendLevel(request) < FeatureLevel.IdRecords ? Outdated : null;
 
     public static Rejection? CheckTxn(TxnFields txn)
     {

@@ -1,4 +1,5 @@
 using ActorQuorum.Core;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 
@@ -32,12 +33,6 @@ internal readonly struct OffsetIssuer
     /// Each record consumes at least this many offsets, which limits the number of entries that a reader must sort for one epoch.
     /// </summary>
     public const int MinOffsetsPerRecord = 16;
-
-    /// <summary>
-    /// A cluster that starts from copied data directories skips more revisions than this, unless its previous jump was less than 500
-    /// seconds ago. This reveals a skip that the store no longer remembers.
-    /// </summary>
-    public const long MinSkippedRevisions = 50_000_000;
 
     /// <summary>
     /// For this long after a transaction has written events, appends use unmarked offsets too, because each switch between the two schemes
@@ -76,7 +71,7 @@ internal readonly struct OffsetIssuer
         // The data may lack later writes if another Raft cluster issued the last offsets, or if revisions were skipped since. An era also
         // begins if the last one has no marker (a marker is a number above MaxRevisions).
         var hasSkipped = context.SkippedTo is { } skippedTo
-            && (skippedTo > writtenAt || context.Revision - writtenAt > MinSkippedRevisions);
+            && (skippedTo > writtenAt || context.Revision - writtenAt > IssuedOffsets.MinSkippedRevisions);
         _isNewEra = _issued.ClusterId != context.ClusterId || hasSkipped || _issued.Eras is not [.., { Marker: > Epoch.MaxRevisions }];
 
         // MixedAt is null if this command is the first after a transaction, and zero if there was no transaction recently.

@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Core;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
@@ -15,33 +15,14 @@ namespace ActorQuorum.StateMachine.Journal;
 /// </remarks>
 internal static class JournalRoutingGuard
 {
-    /// <summary>
-    /// The revision that a plugin which knows the shard map puts into its reads. Like zero, it selects the newest state, but it tells the
-    /// read apart from those of unaware plugins, which use zero.
-    /// </summary>
-    public const long MappedRevision = -1;
-
-    /// <summary>
-    /// A read of journal keys with this revision or a lower one carries a token in its revision field. The token is a hash of the share
-    /// that the sender expects this cluster to have (<see cref="JournalShare.Token"/>).
-    /// </summary>
-    private const long HighestToken = -(1L << 62);
-
     private const int FailedPrecondition = 9;
 
-    /// <summary>Members store the result of a write to deduplicate retries, so this text must be equal in all releases.</summary>
-    public static Rejection Misrouted { get; } = new(
-        FailedPrecondition,
-        "actorquorum: this journal is spread over several clusters, and the request does not fit this cluster's share; "
-        + "upgrade the program or aq to version 0.10, and check `aq journal clusters`");
+    public static Rejection Misrouted { get; } = new(FailedPrecondition, JournalRouting.MisroutedError);
 
-    /// <summary>Hashes the fields of a share into a number at or below <see cref="HighestToken"/>.</summary>
-    public static long ToToken(params ReadOnlySpan<long> fields)
-    {
-        var hash = 0UL;
-        foreach (var field in fields) hash = new SplitMix64(hash ^ (ulong)field).Next();
-        return HighestToken - (long)(hash >> 3);
-    }
+    /// <summary>Returns null for a journal on one cluster.</summary>
+    /// <exception cref="InvalidDataException">The value is corrupt.</exception>
+    public static JournalShare? FindShare(this IKeyReader index, ReadOnlySpan<byte> key) =>
+        index.TryFind(key, out var found) ? JournalShare.Decode(key, found.Newest.Value.Span) : null;
 
     /// <summary>
     /// Rejects a read whose token does not match this cluster's share. In a sharded journal, it also rejects the reads with which a plugin
@@ -51,7 +32,8 @@ internal static class JournalRoutingGuard
     public static Rejection? CheckRead(IKeyReader index, in RangeFields range)
     {
         var start = range.Interval.Start.Span;
-        if (range.Revision <= HighestToken && FindKindLetter(start) >= 0) return HasToken(index, start, range.Revision) ? null : Misrouted;
+        if (range.Revision <= JournalRouting.HighestToken && FindKindLetter(start) >= 0)
+            return HasToken(index, start, range.Revision) ? null : Misrouted;
         var letterAt = range.Revision == 0 ? FindKindLetter(start) : -1;
         if (letterAt < 0 || (char)start[letterAt] is not ('h' or 's' or 'v' or 'w')) return null;
         var end = range.Interval.RangeEnd.Span;
@@ -68,7 +50,7 @@ internal static class JournalRoutingGuard
     /// </summary>
     public static Rejection? CheckTxn(IKeyReader index, ReadOnlyMemory<byte> request)
     {
-        if (request.Span.IndexOf(CompactionWatermark.JournalRoot) < 0 || TxnFields.Parse(request, out var txn) is not null) return null;
+        if (request.Span.IndexOf(PersistenceKeys.JournalRoot) < 0 || TxnFields.Parse(request, out var txn) is not null) return null;
         if (txn.MaxPuts == 0) return null;
         foreach (var compare in txn.Body.Compares)
             if (!IsPermitted(index, compare.Interval.Start))
@@ -83,7 +65,7 @@ internal static class JournalRoutingGuard
     {
         try
         {
-            return JournalShare.Find(index, GetShareKey(key, FindKindLetter(key)))?.Token == token;
+            return index.FindShare(GetShareKey(key, FindKindLetter(key)))?.Token == token;
         }
         catch (InvalidDataException)
         {
@@ -99,7 +81,7 @@ internal static class JournalRoutingGuard
         if (letter is not ('w' or 's' or 'u')) return true;
         try
         {
-            if (JournalShare.Find(index, GetShareKey(key, letterAt)) is not { } share) return true;
+            if (index.FindShare(GetShareKey(key, letterAt)) is not { } share) return true;
 
             // The rest of the key is the persistence ID, followed by a sequence number in a snapshot key. A transaction that stores events
             // ('w') is never permitted, because plugins that know the map store events with the append command instead.
@@ -117,8 +99,8 @@ internal static class JournalRoutingGuard
     private static int FindKindLetter(ReadOnlySpan<byte> key)
     {
         if (!CompactionWatermark.IsJournal(key)) return -1;
-        var prefixLength = key[CompactionWatermark.JournalRoot.Length..].IndexOf((byte)'/');
-        var letterAt = CompactionWatermark.JournalRoot.Length + prefixLength + 1;
+        var prefixLength = key[PersistenceKeys.JournalRoot.Length..].IndexOf((byte)'/');
+        var letterAt = PersistenceKeys.JournalRoot.Length + prefixLength + 1;
         return prefixLength > 0 && letterAt < key.Length ? letterAt : -1;
     }
 

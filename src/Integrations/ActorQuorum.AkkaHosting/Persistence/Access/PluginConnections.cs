@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Client;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Akka.Actor;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 using Akka.Configuration;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;

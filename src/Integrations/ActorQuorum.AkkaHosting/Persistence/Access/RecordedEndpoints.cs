@@ -1,5 +1,5 @@
 using ActorQuorum.Client;
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting.Persistence.Projections;
-using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.JournalFormats;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

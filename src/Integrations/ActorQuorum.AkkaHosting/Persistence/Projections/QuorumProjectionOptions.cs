@@ -1,7 +1,7 @@
 using System.Data.Common;
 using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Projections;
-using ActorQuorum.StateMachine.Journal.Slots;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting;

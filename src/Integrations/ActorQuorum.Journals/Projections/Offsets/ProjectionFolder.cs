@@ -1,10 +1,9 @@
 using System.Globalization;
 using System.Text;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Journal.Slots;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
@@ -118,7 +117,7 @@ internal sealed class ProjectionFolder
     /// </summary>
     public bool HasStartedFromCopies => Source?.RaftId == RaftId
         && _revision - GetEntries(OffsetPrefix).Concat(GetEntries(SourceKey)).Max(entry => entry.ModRevision)
-            > OffsetIssuer.MinSkippedRevisions;
+            > IssuedOffsets.MinSkippedRevisions;
 
     private string ClaimPrefix => $"{Path}running/";
 

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal.Slots;
 
 namespace ActorQuorum.Journals.Projections;
 

@@ -1,7 +1,7 @@
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal.Slots;
 
 namespace ActorQuorum.Journals.Projections;
 

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.Projections;
 

@@ -1,8 +1,8 @@
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
 using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 

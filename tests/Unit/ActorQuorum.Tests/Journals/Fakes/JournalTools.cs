@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Tests.Journals.Fakes;
 

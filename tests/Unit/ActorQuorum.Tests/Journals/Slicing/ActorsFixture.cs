@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
@@ -8,7 +9,6 @@ using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
-using ActorQuorum.StateMachine.Journal;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.Tests.Journals.Slicing;

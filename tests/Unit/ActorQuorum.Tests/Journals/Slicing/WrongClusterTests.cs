@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
