@@ -81,7 +81,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
         {
             await cluster.ArriveAsync(isReader, cancellationToken);
             var before = cluster.Node.Revision;
-            var result = await cluster.Node.ProposeAsync(command.ToCommand(), cancellationToken);
+            var result = await cluster.Node.ProposeAsync(command, cancellationToken);
             if (cluster.Node.Revision > before) cluster.Publish(cluster.Node.Revision);
             return result;
         }
@@ -89,7 +89,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
         public async Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
         {
             await cluster.ArriveAsync(isReader, cancellationToken);
-            return await cluster.Node.QueryAsync(query.ToCommand(), consistency, cancellationToken);
+            return await cluster.Node.QueryAsync(query, consistency, cancellationToken);
         }
 
         public async IAsyncEnumerable<StoreChanges> WatchAsync(

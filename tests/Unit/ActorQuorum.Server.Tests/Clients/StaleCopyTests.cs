@@ -92,10 +92,10 @@ public sealed class StaleCopyTests
 
         public Task Completion => throw new NotSupportedException();
 
-        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
+        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
-        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken)
+        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
         {
             _reads++;
             throw new QuorumException(QuorumError.Overloaded, "too many requests");
