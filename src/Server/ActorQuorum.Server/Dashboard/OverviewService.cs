@@ -28,7 +28,7 @@ internal sealed class OverviewService : Overview.OverviewBase, IDisposable
     public override async Task Watch(
         OverviewRequest request, IServerStreamWriter<ClusterOverview> responseStream, ServerCallContext context)
     {
-        if (_feed is null) throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no overview").ToException();
+        if (_feed is null) throw ErrorTable.Unsupported("has no overview");
         var sentUntilMs = -1L;
         await foreach (var shared in _feed.ReadAsync(context.CancellationToken))
         {

@@ -39,7 +39,7 @@ internal sealed class RequestParser<TRequest>(Marshaller<TRequest> marshaller)
     {
         if (!s_appliesLimits || context.PayloadLength <= SmallBytes) return marshaller.ContextualDeserializer(context);
         if (HasList() && WireReader.ExceedsFieldCount(context.PayloadAsNewBuffer(), MaxListFields))
-            throw new Status(StatusCode.InvalidArgument, $"actorquorum: the request has more than {MaxListFields} fields").ToException();
+            throw ErrorTable.Invalid($"the request has more than {MaxListFields} fields");
         return (TRequest)Parser.ParseFrom(context.PayloadAsReadOnlySequence());
     }
 

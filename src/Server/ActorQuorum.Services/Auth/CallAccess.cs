@@ -229,8 +229,7 @@ internal sealed class CallAccess(
                 "this node serves administrative calls at another address: see server.admin-address in its configuration");
     }
 
-    private static RpcException PermissionDenied(string reason) =>
-        new Status(StatusCode.PermissionDenied, $"actorquorum: {reason}").ToException();
+    private static RpcException PermissionDenied(string reason) => ErrorTable.Failure(StatusCode.PermissionDenied, reason);
 
     /// <summary>
     /// etcd's Go client sends <c>token</c>, and other clients send <c>authorization</c>. etcd's JSON gateway also accepts

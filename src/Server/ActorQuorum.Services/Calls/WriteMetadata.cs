@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Commands;
+using ActorQuorum.Server.Errors;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Calls;
@@ -20,12 +21,13 @@ internal static class WriteMetadata
         var text = call.GetHeader(WriteEnvelope.KeyHeader);
         var binary = call.GetHeader(WriteEnvelope.BinaryKeyHeader);
         if (text.Count == 0) text = call.GetHeader(GatewayKeyHeader);
-        if (text.Count + binary.Count > 1) throw Invalid("a call can have only one idempotency key");
+        if (text.Count + binary.Count > 1) throw ErrorTable.Invalid("a call can have only one idempotency key");
         if (text.Count + binary.Count == 1)
         {
             var key = text.Count == 1 ? Encoding.UTF8.GetBytes(text.ToString()) : Decode(binary.ToString(), WriteEnvelope.BinaryKeyHeader);
             if (key.Length is 0 or > WriteEnvelope.MaxKeyBytes)
-                throw Invalid($"an idempotency key must have 1 to {WriteEnvelope.MaxKeyBytes} bytes, but this one has {key.Length}");
+                throw ErrorTable.Invalid(
+                    $"an idempotency key must have 1 to {WriteEnvelope.MaxKeyBytes} bytes, but this one has {key.Length}");
             command = WriteEnvelope.PrependKey(command, key);
         }
 
@@ -39,7 +41,7 @@ internal static class WriteMetadata
     public static ReadOnlyMemory<byte> AddNumber(ReadOnlyMemory<byte> command, ReadOnlySpan<byte> encoded) =>
         encoded.Length == WriteNumber.SizeBytes && WriteNumber.TryRead(encoded, out var number)
             ? WriteEnvelope.PrependNumber(command, number)
-            : throw Invalid($"{WriteEnvelope.NumberHeader} is not a valid write number");
+            : throw ErrorTable.Invalid($"{WriteEnvelope.NumberHeader} is not a valid write number");
 
     /// <summary>gRPC sends binary metadata in base64, and usually without the padding.</summary>
     private static byte[] Decode(string text, string name)
@@ -50,10 +52,7 @@ internal static class WriteMetadata
         }
         catch (FormatException)
         {
-            throw Invalid($"{name} is not valid base64");
+            throw ErrorTable.Invalid($"{name} is not valid base64");
         }
     }
-
-    private static RpcException Invalid(string problem) =>
-        new(new(StatusCode.InvalidArgument, $"actorquorum: {problem}"), $"actorquorum: {problem}");
 }

@@ -16,7 +16,7 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
     {
         if (IServedNode.Of(node) is not { } inspectable)
         {
-            throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no debug information").ToException();
+            throw ErrorTable.Unsupported("has no debug information");
         }
 
         return ToResponse(await inspectable.InspectAsync(context.CancellationToken));

@@ -81,6 +81,13 @@ internal static class ErrorTable
     /// <summary>The call had no effect, and can succeed later or on another member.</summary>
     public static Status TryAgain(string reason) => new(StatusCode.Unavailable, $"actorquorum: try again: {reason}");
 
+    /// <summary>Creates an error that etcd does not define.</summary>
+    public static RpcException Failure(StatusCode code, string reason) => new Status(code, $"actorquorum: {reason}").ToException();
+
+    public static RpcException Invalid(string problem) => Failure(StatusCode.InvalidArgument, problem);
+
+    public static RpcException Unsupported(string limitation) => Failure(StatusCode.Unimplemented, $"this kind of node {limitation}");
+
     public static RpcException ToException(this Status status) => new(status, status.Detail);
 
     public static RpcException ToException(this Rejection rejection) =>

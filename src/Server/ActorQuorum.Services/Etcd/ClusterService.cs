@@ -102,7 +102,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         }
         catch (ArgumentException rejection)
         {
-            throw new Status(StatusCode.InvalidArgument, $"actorquorum: {rejection.Message}").ToException();
+            throw ErrorTable.Invalid(rejection.Message);
         }
     }
 
@@ -117,7 +117,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
     {
         if (node is not IMembershipNode membership)
         {
-            throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node cannot change its members").ToException();
+            throw ErrorTable.Unsupported("cannot change its members");
         }
 
         await access.CheckWithCurrentUsersAsync(context);
@@ -127,7 +127,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         }
         catch (QuorumException rejection) when (rejection.Error == QuorumError.Refused)
         {
-            throw new Status(StatusCode.InvalidArgument, $"actorquorum: {rejection.Message}").ToException();
+            throw ErrorTable.Invalid(rejection.Message);
         }
     }
 }

@@ -96,7 +96,7 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
     {
         if (IServedNode.Of(node) is not { } source)
         {
-            throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node cannot export snapshots").ToException();
+            throw ErrorTable.Unsupported("cannot export snapshots");
         }
 
         var users = access.State;
@@ -116,7 +116,7 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
         }
         catch (QuorumException corruption) when (corruption.Error == QuorumError.Refused)
         {
-            throw new Status(StatusCode.DataLoss, $"actorquorum: {corruption.Message}").ToException();
+            throw ErrorTable.Failure(StatusCode.DataLoss, corruption.Message);
         }
     }
 
@@ -190,7 +190,7 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
                     + "If the cluster has lost its quorum, stop this member, and run `aq snapshot save --offline` with its configuration";
 
             // After UNAVAILABLE, etcdctl would retry for many minutes instead of failing.
-            throw new Status(StatusCode.FailedPrecondition, $"actorquorum: {reason}").ToException();
+            throw ErrorTable.Failure(StatusCode.FailedPrecondition, reason);
         }
     }
 }

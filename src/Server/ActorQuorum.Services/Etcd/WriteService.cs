@@ -73,7 +73,7 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
         }
         catch (QuorumException e) when (e.Error == QuorumError.UnknownProcessor)
         {
-            throw new Status(StatusCode.Unimplemented, $"actorquorum: {e.Message}").ToException();
+            throw ErrorTable.Failure(StatusCode.Unimplemented, e.Message);
         }
     }
 }

@@ -15,8 +15,7 @@ internal sealed class LostKeyService(IQuorumNode node) : Wire.LostKeys.LostKeysB
 {
     public override async Task<GiveUpResponse> GiveUp(GiveUpRequest request, ServerCallContext context)
     {
-        if (IServedNode.Of(node) is not QuorumNode { LostKeys: var lost })
-            throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no value files").ToException();
+        if (IServedNode.Of(node) is not QuorumNode { LostKeys: var lost }) throw ErrorTable.Unsupported("has no value files");
         var names = request.Keys.ToHashSet(StringComparer.Ordinal);
 
         // A request that selects no keys discards nothing, and just lists the lost keys. WithoutAbsent lets the discard go ahead even if

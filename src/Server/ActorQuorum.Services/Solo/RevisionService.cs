@@ -14,12 +14,10 @@ internal sealed class RevisionService(IQuorumNode node) : Revisions.RevisionsBas
 {
     public override async Task<SkipResponse> Skip(SkipRequest request, ServerCallContext context)
     {
-        if (IServedNode.Of(node) is not QuorumNode running)
-            throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node cannot skip revisions").ToException();
+        if (IServedNode.Of(node) is not QuorumNode running) throw ErrorTable.Unsupported("cannot skip revisions");
         if (request.Used is < 0 or > RevisionChange.MaxBump)
         {
-            throw new Status(StatusCode.InvalidArgument, $"actorquorum: the used revision must be between 0 and {RevisionChange.MaxBump}")
-                .ToException();
+            throw ErrorTable.Invalid($"the used revision must be between 0 and {RevisionChange.MaxBump}");
         }
 
         var result = await running.SkipRevisionsAsync(request.Used, context.CancellationToken);

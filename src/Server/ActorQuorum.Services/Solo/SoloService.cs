@@ -20,26 +20,24 @@ internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
         request,
         (soloNode, token) => soloNode is QuorumNode quorumNode
             ? quorumNode.RecoverAsync(request.Replace ? ClusterIntent.Replace : ClusterIntent.Recover, token)
-            : throw Failure(StatusCode.Unimplemented, "this kind of node cannot recover its cluster while it runs"),
+            : throw ErrorTable.Unsupported("cannot recover its cluster while it runs"),
         context.CancellationToken);
 
     public override Task<SoloResponse> Reset(SoloRequest request, ServerCallContext context) =>
         RestartAsync(request, static (soloNode, token) => soloNode.ResetAsync(token), context.CancellationToken);
-
-    private static RpcException Failure(StatusCode code, string reason) => new Status(code, $"actorquorum: {reason}").ToException();
 
     private async Task<SoloResponse> RestartAsync(
         SoloRequest request, Func<ISoloNode, CancellationToken, Task> operation, CancellationToken cancellationToken)
     {
         if (node is not ISoloNode soloNode)
         {
-            throw Failure(StatusCode.Unimplemented, "this kind of node cannot leave its cluster or delete its data while it runs");
+            throw ErrorTable.Unsupported("cannot leave its cluster or delete its data while it runs");
         }
 
         var (clusterId, self) = (node.Status.ClusterId, node.Status.Self);
         if (request.ClusterId != clusterId || request.MemberId != self.Id.Value)
         {
-            throw Failure(
+            throw ErrorTable.Failure(
                 StatusCode.FailedPrecondition,
                 $"the request is for member {request.MemberId:x} of cluster {request.ClusterId:x16}, "
                 + $"but this node is {self.Name} (member {self.Id}) of cluster {clusterId:x16}; nothing was changed");
@@ -51,15 +49,15 @@ internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
         }
         catch (InvalidOperationException error)
         {
-            throw Failure(StatusCode.FailedPrecondition, error.Message);
+            throw ErrorTable.Failure(StatusCode.FailedPrecondition, error.Message);
         }
         catch (QuorumException error)
         {
-            throw Failure(ErrorTable.ToStatus(error.Error).StatusCode, error.Message);
+            throw ErrorTable.Failure(ErrorTable.ToStatus(error.Error).StatusCode, error.Message);
         }
         catch (IOException error)
         {
-            throw Failure(StatusCode.Internal, error.Message);
+            throw ErrorTable.Failure(StatusCode.Internal, error.Message);
         }
 
         var status = node.Status;

@@ -50,8 +50,9 @@ internal sealed class InFlightCalls(StreamedCallExecutor calls, MemoryBudget bud
         CancellationTokenSource? cancellation;
         lock (_gate)
         {
-            if (call.Id <= _lastId || call.Id == long.MaxValue) throw Invalid($"the call {call.Id} follows the call {_lastId}");
-            if (_running.Count + _unsent.Answers.Count >= MaxCalls) throw Invalid($"more than {MaxCalls} calls are waiting for a response");
+            if (call.Id <= _lastId || call.Id == long.MaxValue) throw ErrorTable.Invalid($"the call {call.Id} follows the call {_lastId}");
+            if (_running.Count + _unsent.Answers.Count >= MaxCalls)
+                throw ErrorTable.Invalid($"more than {MaxCalls} calls are waiting for a response");
             _lastId = call.Id;
             if (_isAbandoned || !StreamedCallExecutor.CanServe(call) || !budget.TryReserveRequest(sizeBytes))
             {
@@ -122,8 +123,6 @@ internal sealed class InFlightCalls(StreamedCallExecutor calls, MemoryBudget bud
             await changed;
         }
     }
-
-    private static RpcException Invalid(string problem) => new Status(StatusCode.InvalidArgument, $"actorquorum: {problem}").ToException();
 
     private AnswerBatch TakeUnsent()
     {

@@ -32,7 +32,7 @@ internal abstract class WatchBase
     /// <exception cref="RpcException">The request has too many fields.</exception>
     /// <exception cref="InvalidProtocolBufferException">The request is malformed.</exception>
     public static WatchRequest Parse(byte[] request) => WireReader.ExceedsFieldCount(request, MaxFields)
-        ? throw new Status(StatusCode.InvalidArgument, $"actorquorum: a watch request has more than {MaxFields} fields").ToException()
+        ? throw ErrorTable.Invalid($"a watch request has more than {MaxFields} fields")
         : s_parser.ParseFrom(request);
 
     public abstract Task Watch(

@@ -24,8 +24,7 @@ internal sealed class WatchService(
     public override async Task Watch(
         IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<EncodedWatchResponse> responses, ServerCallContext context)
     {
-        if (IServedNode.Of(node) is not { } watched)
-            throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
+        if (IServedNode.Of(node) is not { } watched) throw ErrorTable.Unsupported("does not support watches");
         var call = ClientCall.Of(context);
         AuthUser? user = null;
         using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys, ref user), time)
