@@ -129,9 +129,9 @@ internal sealed class NodeServices : IDisposable
     public void AddTo(IServiceRegistry registry)
     {
         var streamed = new StreamedCallExecutor(Keys, _host.Instruments, Errors, _audit, SlowRequests);
-        registry.Add(Keys, KeyValueBase.BindService);
+        registry.Add(Keys, KeyValueBinding.BindService);
         registry.Add(Leases, Lease.BindService);
-        registry.Add(new WatchService(_node, Access, _watches, _batches, _audit, _host.Time), WatchBase.BindService);
+        registry.Add(new WatchService(_node, Access, _watches, _batches, _audit, _host.Time), WatchBinding.BindService);
         registry.Add(new ClusterService(_node, Access, _host.IsTls), Cluster.BindService);
         registry.Add(new AuthService(_node, Access, new PasswordQueue()), Etcd.Wire.Auth.BindService);
         registry.Add(new MaintenanceService(_node, Access, _host.Time), Maintenance.BindService);

@@ -32,8 +32,8 @@ public sealed class FoundBugTests
     {
         byte[] request = [10, 3, 10, 1, 97, .. Enumerable.Repeat<byte[]>([10, 0], 1000).SelectMany(part => part)];
 
-        Should.Throw<RpcException>(() => WatchBase.Parse(request)).StatusCode.ShouldBe(StatusCode.InvalidArgument);
-        WatchBase.Parse(request[..5]).CreateRequest.Key.ToStringUtf8().ShouldBe("a");
+        Should.Throw<RpcException>(() => WatchBinding.Parse(request)).StatusCode.ShouldBe(StatusCode.InvalidArgument);
+        WatchBinding.Parse(request[..5]).CreateRequest.Key.ToStringUtf8().ShouldBe("a");
     }
 
     [Fact]

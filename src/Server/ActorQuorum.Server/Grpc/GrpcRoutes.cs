@@ -18,7 +18,7 @@ internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync, Me
     public bool IsKeepAlive { get; } = Method.Name == nameof(LeaseService.LeaseKeepAlive);
 
     /// <summary>The kind of request, if the method belongs to the KV service.</summary>
-    public CommandKind? StoreKind { get; } = KeyValueBase.GetKind(Method);
+    public CommandKind? StoreKind { get; } = KeyValueBinding.GetKind(Method);
 }
 
 /// <summary>

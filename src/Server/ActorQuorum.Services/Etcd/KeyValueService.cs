@@ -36,7 +36,6 @@ internal sealed record AuditedRemoval(AuditEvent Action, string? User);
 /// node; and <see cref="CreateResponseAsync"/> builds the response. Each step throws to reject the call.
 /// </summary>
 internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, ResponseMemory memory, AuditLog audit)
-    : KeyValueBase
 {
     private readonly IServedNode? _batchingNode = node as IServedNode;
 
@@ -90,7 +89,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
 
     public ResponseHeaderValue CreateHeader(CommandResult result) => ResponseHeaderValue.Create(node, result.Revision);
 
-    protected override async Task<StoreResponse> CallAsync(CommandKind kind, byte[] message, ServerCallContext context)
+    public async Task<StoreResponse> CallAsync(CommandKind kind, byte[] message, ServerCallContext context)
     {
         var call = ClientCall.Of(context);
         var cancellationToken = call.CancellationToken;

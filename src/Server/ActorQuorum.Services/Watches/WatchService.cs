@@ -17,11 +17,10 @@ namespace ActorQuorum.Server.Watches;
 /// </summary>
 internal sealed class WatchService(
     IQuorumNode node, CallAccess access, WatchServiceOptions options, SharedBatches batches, AuditLog audit, TimeProvider time)
-    : WatchBase
 {
     private readonly EventEncoder _events = new();
 
-    public override async Task Watch(
+    public async Task WatchAsync(
         IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<EncodedWatchResponse> responses, ServerCallContext context)
     {
         if (IServedNode.Of(node) is not { } watched) throw ErrorTable.Unsupported("does not support watches");

@@ -19,7 +19,7 @@ internal static class WatchTarget
         "watch requests", [.. SampleMessages.Of(WatchRequest.Descriptor).Append(s_large).Select(request => request.ToByteArray())],
         static bytes =>
     {
-        var request = WatchBase.Parse(bytes);
+        var request = WatchBinding.Parse(bytes);
         using var cancellation = new CancellationTokenSource();
         var options = new WatchServiceOptions { FragmentBytes = 10 };
         using var batches = new SharedBatches(new(), TimeProvider.System);

@@ -59,7 +59,7 @@ public sealed class RequestMemoryTests
         var known = new WatchCreateRequest { WatchId = 7 };
         var request = new WatchRequest { CreateRequest = WatchCreateRequest.Parser.ParseFrom(AddUnknownFields(known)) };
 
-        WatchBase.Parse(request.ToByteArray()).CreateRequest.ToByteArray().ShouldBe(known.ToByteArray());
+        WatchBinding.Parse(request.ToByteArray()).CreateRequest.ToByteArray().ShouldBe(known.ToByteArray());
     }
 
     [Theory]

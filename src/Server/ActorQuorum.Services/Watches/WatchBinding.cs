@@ -10,7 +10,7 @@ namespace ActorQuorum.Server.Watches;
 /// Binds <see cref="WatchService"/> to gRPC with custom marshallers, in place of the generated base class, which would encode each event
 /// again for every watch.
 /// </summary>
-internal abstract class WatchBase
+internal static class WatchBinding
 {
     // A valid request has only one field. The limit allows for fields that newer clients may add.
     private const int MaxFields = 8;
@@ -24,17 +24,14 @@ internal abstract class WatchBase
     private static readonly Marshaller<EncodedWatchResponse> s_responses =
         new(EncodedWatchResponse.Write, static _ => throw new NotSupportedException());
 
-    public static void BindService(ServiceBinderBase binder, WatchBase service) => binder.AddMethod(
+    public static void BindService(ServiceBinderBase binder, WatchService service) => binder.AddMethod(
         new Method<WatchRequest, EncodedWatchResponse>(
-            MethodType.DuplexStreaming, "etcdserverpb.Watch", nameof(Watch), s_requests, s_responses),
-        service.Watch);
+            MethodType.DuplexStreaming, "etcdserverpb.Watch", "Watch", s_requests, s_responses),
+        service.WatchAsync);
 
     /// <exception cref="RpcException">The request has too many fields.</exception>
     /// <exception cref="InvalidProtocolBufferException">The request is malformed.</exception>
     public static WatchRequest Parse(byte[] request) => WireReader.ExceedsFieldCount(request, MaxFields)
         ? throw ErrorTable.Invalid($"a watch request has more than {MaxFields} fields")
         : s_parser.ParseFrom(request);
-
-    public abstract Task Watch(
-        IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<EncodedWatchResponse> responses, ServerCallContext context);
 }

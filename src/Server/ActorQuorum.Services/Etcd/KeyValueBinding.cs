@@ -12,10 +12,10 @@ namespace ActorQuorum.Server.Etcd;
 internal sealed record StoreResponse(ResponseHeaderValue Header, ReadOnlyMemory<byte> Payload, int WrittenBytes);
 
 /// <summary>
-/// A base class for etcd's KV service that works on raw bytes. Requests go to the log as the client sent them, and responses come
+/// Binds <see cref="KeyValueService"/> to gRPC with raw bytes. Requests go to the log as the client sent them, and responses come
 /// from the store already encoded. The generated base class would decode and re-encode both.
 /// </summary>
-internal abstract class KeyValueBase
+internal static class KeyValueBinding
 {
     private const string Service = "etcdserverpb.KV";
 
@@ -26,7 +26,7 @@ internal abstract class KeyValueBase
     private static readonly CommandKind[] s_methods =
         [CommandKind.Range, CommandKind.Put, CommandKind.DeleteRange, CommandKind.Txn, CommandKind.Compact];
 
-    public static void BindService(ServiceBinderBase binder, KeyValueBase service)
+    public static void BindService(ServiceBinderBase binder, KeyValueService service)
     {
         foreach (var kind in s_methods)
             binder.AddMethod(
@@ -36,8 +36,6 @@ internal abstract class KeyValueBase
 
     /// <summary>Returns the command kind of a KV method, or null for a method of another service.</summary>
     public static CommandKind? GetKind(IMethod method) => method.ServiceName == Service ? Enum.Parse<CommandKind>(method.Name) : null;
-
-    protected abstract Task<StoreResponse> CallAsync(CommandKind kind, byte[] message, ServerCallContext context);
 
     private static byte[] ReadRequest(DeserializationContext context) => RequestBuffer.Create(context.PayloadAsReadOnlySequence());
 
