@@ -4,7 +4,6 @@ using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Listening;
-using Grpc.Core;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -20,9 +19,6 @@ namespace ActorQuorum.Server;
 internal sealed class StartupPlaceholderServer(Func<string> describeProgress) : IHttpApplication<HttpContext>, IAsyncDisposable
 {
     private const int MaxConnections = 32;
-
-    /// <summary>The error message that makes etcd's Go client retry a write or a login on its next endpoint.</summary>
-    private const string NoConnection = "there is no connection available";
 
     private static readonly TimeSpan s_closeTimeout = TimeSpan.FromMilliseconds(200);
 
@@ -105,7 +101,7 @@ internal sealed class StartupPlaceholderServer(Func<string> describeProgress) : 
     }
 
     /// <summary>
-    /// Detects writes from etcd's Go client, which balances round-robin over all open ports. They need the <see cref="NoConnection"/>
+    /// Detects writes from etcd's Go client, which balances round-robin over all open ports. They need the <see cref="ErrorTable.NotSent"/>
     /// error, or they would fail although other members are serving.
     /// </summary>
     private static bool IsGoWrite(HttpRequest request) =>
@@ -116,16 +112,14 @@ internal sealed class StartupPlaceholderServer(Func<string> describeProgress) : 
     private async Task RespondToGrpcAsync(HttpContext context)
     {
         var response = context.Response;
-        response.ContentType = "application/grpc";
         if (await IsLivenessCheckAsync(context.Request))
         {
+            response.ContentType = "application/grpc";
             await response.Body.WriteAsync(s_serving, context.RequestAborted);
             response.AppendTrailer("grpc-status", "0");
             return;
         }
 
-        response.Headers["grpc-status"] = $"{(int)StatusCode.Unavailable}";
-        var error = IsGoWrite(context.Request) ? NoConnection : ErrorTable.TryAgain(describeProgress()).Detail;
-        response.Headers["grpc-message"] = Uri.EscapeDataString(error);
+        GrpcMiddleware.Reject(response, IsGoWrite(context.Request) ? ErrorTable.NotSent : ErrorTable.TryAgain(describeProgress()));
     }
 }

@@ -7,37 +7,27 @@ namespace ActorQuorum.Server.Buffers;
 /// Wraps a connection's output pipe so that large responses to a fast client are written into large buffers. Otherwise the pipe would rent
 /// one buffer per 4 KiB, which exhausts the shared pool and makes the socket pin each buffer separately.
 /// </summary>
-internal sealed class BulkOutput(IDuplexPipe transport, ConnectionMemory memory) : PipeWriter, IDuplexPipe
+internal sealed class BulkOutput(IDuplexPipe transport, ConnectionMemory memory)
+    : OutputDecorator(new PacedInput(transport.Input, memory), transport.Output)
 {
-    private readonly PipeWriter _output = transport.Output;
     private int _unflushedBytes;
 
     /// <summary>The unused part of the current buffer.</summary>
     private int _availableBytes;
-
-    public PipeReader Input { get; } = new PacedInput(transport.Input, memory);
-
-    public PipeWriter Output => this;
-
-    public override bool CanGetUnflushedBytes => _output.CanGetUnflushedBytes;
-
-    public override long UnflushedBytes => _output.UnflushedBytes;
 
     public override Memory<byte> GetMemory(int sizeHint = 0)
     {
         var needsBuffer = _availableBytes < Math.Max(1, sizeHint);
         if (needsBuffer && _unflushedBytes >= ConnectionMemory.BlockBytes && memory.IsFast)
             sizeHint = Math.Max(sizeHint, SlowClientGuard.LargeBlockBytes);
-        var buffer = _output.GetMemory(sizeHint);
+        var buffer = Inner.GetMemory(sizeHint);
         _availableBytes = buffer.Length;
         return buffer;
     }
 
-    public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
-
     public override void Advance(int bytes)
     {
-        _output.Advance(bytes);
+        Inner.Advance(bytes);
         _availableBytes -= bytes;
         _unflushedBytes += bytes;
     }
@@ -46,12 +36,6 @@ internal sealed class BulkOutput(IDuplexPipe transport, ConnectionMemory memory)
     {
         _unflushedBytes = 0;
         _availableBytes = 0;
-        return _output.FlushAsync(cancellationToken);
+        return Inner.FlushAsync(cancellationToken);
     }
-
-    public override void CancelPendingFlush() => _output.CancelPendingFlush();
-
-    public override void Complete(Exception? exception = null) => _output.Complete(exception);
-
-    public override ValueTask CompleteAsync(Exception? exception = null) => _output.CompleteAsync(exception);
 }

@@ -5,6 +5,7 @@ using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Etcd.Wire;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
+using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Handling;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
@@ -78,7 +79,7 @@ internal sealed class GatewayMethods(CallHandler calls) : ServiceBinderBase
     /// </summary>
     private static T Convert<T>(IMessage message, Marshaller<T> marshaller)
         where T : class =>
-        message as T ?? marshaller.ContextualDeserializer(new MessageReader(message.ToByteArray()));
+        message as T ?? marshaller.ContextualDeserializer(new EncodedPayload(message.ToByteArray()));
 
     private static IMessage Convert<TRequest, TResponse>(TResponse response, Method<TRequest, TResponse> method)
         where TResponse : class
@@ -112,15 +113,6 @@ internal sealed class GatewayMethods(CallHandler calls) : ServiceBinderBase
         }
 
         public Task WriteAsync(TResponse message) => inner.WriteAsync(Convert(message, method));
-    }
-
-    private sealed class MessageReader(byte[] bytes) : DeserializationContext
-    {
-        public override int PayloadLength => bytes.Length;
-
-        public override byte[] PayloadAsNewBuffer() => [.. bytes];
-
-        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => new(bytes);
     }
 
     private sealed class MessageWriter : SerializationContext

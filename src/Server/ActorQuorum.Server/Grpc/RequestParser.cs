@@ -1,4 +1,3 @@
-using System.Buffers;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Errors;
@@ -31,7 +30,7 @@ internal sealed class RequestParser<TRequest>(Marshaller<TRequest> marshaller)
         typeof(IMessage).IsAssignableFrom(typeof(TRequest)) && typeof(TRequest) != typeof(WatchRequest);
 
     /// <summary>The request's descriptor, resolved lazily because loading descriptors would delay startup.</summary>
-    private MessageDescriptor Type => field ??= ((IMessage)marshaller.ContextualDeserializer(new EmptyPayload())!).Descriptor;
+    private MessageDescriptor Type => field ??= ((IMessage)marshaller.ContextualDeserializer(new EncodedPayload([]))!).Descriptor;
 
     private MessageParser Parser => field ??= Type.Parser.WithDiscardUnknownFields(true);
 
@@ -44,13 +43,4 @@ internal sealed class RequestParser<TRequest>(Marshaller<TRequest> marshaller)
     }
 
     private bool HasList() => Type.Fields.InDeclarationOrder().Any(each => each.IsRepeated);
-
-    private sealed class EmptyPayload : DeserializationContext
-    {
-        public override int PayloadLength => 0;
-
-        public override byte[] PayloadAsNewBuffer() => [];
-
-        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => ReadOnlySequence<byte>.Empty;
-    }
 }

@@ -23,7 +23,6 @@ internal sealed class CallDrain : IDisposable
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _shutdownBegun = new();
     private readonly CancellationTokenSource _longCallsEnd = new();
-    private readonly CancellationToken _longCallsEndToken;
     private readonly StreamLimitGuard _streams;
     private volatile bool _closesConnections;
     private int _shortCalls;
@@ -31,7 +30,7 @@ internal sealed class CallDrain : IDisposable
     public CallDrain(StreamLimitGuard streams)
     {
         _streams = streams;
-        _longCallsEndToken = _longCallsEnd.Token;
+        LongCallsEnd = _longCallsEnd.Token;
         BegunToken = _shutdownBegun.Token;
     }
 
@@ -41,9 +40,9 @@ internal sealed class CallDrain : IDisposable
     /// <summary>Completes when the node begins to stop, and is therefore no longer ready.</summary>
     public Task Begun => _begun.Task;
 
-    public CancellationToken LongCallsEnd => _longCallsEndToken;
+    public CancellationToken LongCallsEnd { get; }
 
-    public bool IsEndingLongCalls => _longCallsEndToken.IsCancellationRequested;
+    public bool IsEndingLongCalls => LongCallsEnd.IsCancellationRequested;
 
     public void Begin()
     {
@@ -84,7 +83,7 @@ internal sealed class CallDrain : IDisposable
     public async Task RunLongGrpcCallAsync(HttpContext context, bool isStream, Func<Task> call)
     {
         var aborted = context.RequestAborted;
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(aborted, _longCallsEndToken);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(aborted, LongCallsEnd);
         context.RequestAborted = cancellation.Token;
         try
         {
@@ -104,7 +103,7 @@ internal sealed class CallDrain : IDisposable
     /// </summary>
     public async Task RunLongJsonCallAsync(HttpContext context, Func<Task> call)
     {
-        using var registration = _longCallsEndToken.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
+        using var registration = LongCallsEnd.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
         await _streams.RunAsync(context, call);
     }
 

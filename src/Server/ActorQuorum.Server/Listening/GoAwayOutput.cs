@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
+using ActorQuorum.Server.Buffers;
 
 namespace ActorQuorum.Server.Listening;
 
@@ -10,24 +11,15 @@ namespace ActorQuorum.Server.Listening;
 /// that it has received.
 /// </summary>
 /// <remarks>Kestrel flushes only whole frames, so the frame is inserted just before a flush, or before the first write after one.</remarks>
-internal sealed class GoAwayOutput(IDuplexPipe transport) : PipeWriter, IDuplexPipe
+internal sealed class GoAwayOutput(IDuplexPipe transport) : OutputDecorator(transport.Input, transport.Output)
 {
     private const byte GoAwayFrame = 7;
 
-    private readonly PipeWriter _output = transport.Output;
     private readonly Lock _gate = new();
     private int _lastStreamId;
     private volatile bool _isGoingAway;
     private bool _hasSentFrame;
     private bool _isFlushed;
-
-    public PipeReader Input { get; } = transport.Input;
-
-    public PipeWriter Output => this;
-
-    public override bool CanGetUnflushedBytes => _output.CanGetUnflushedBytes;
-
-    public override long UnflushedBytes => _output.UnflushedBytes;
 
     /// <summary>Returns false if the stream must not be processed, because the GOAWAY frame tells the client that it never was.</summary>
     public bool TryAdmit(int streamId)
@@ -49,25 +41,17 @@ internal sealed class GoAwayOutput(IDuplexPipe transport) : PipeWriter, IDuplexP
     {
         if (_isFlushed && _isGoingAway) WriteFrameOnce();
         _isFlushed = false;
-        return _output.GetMemory(sizeHint);
+        return Inner.GetMemory(sizeHint);
     }
 
-    public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
-
-    public override void Advance(int bytes) => _output.Advance(bytes);
+    public override void Advance(int bytes) => Inner.Advance(bytes);
 
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
         if (_isGoingAway) WriteFrameOnce();
         _isFlushed = true;
-        return _output.FlushAsync(cancellationToken);
+        return Inner.FlushAsync(cancellationToken);
     }
-
-    public override void CancelPendingFlush() => _output.CancelPendingFlush();
-
-    public override void Complete(Exception? exception = null) => _output.Complete(exception);
-
-    public override ValueTask CompleteAsync(Exception? exception = null) => _output.CompleteAsync(exception);
 
     private void WriteFrameOnce()
     {
@@ -77,6 +61,6 @@ internal sealed class GoAwayOutput(IDuplexPipe transport) : PipeWriter, IDuplexP
         // The payload's eight bytes are the stream ID and the code NO_ERROR.
         Span<byte> frame = [0, 0, 8, GoAwayFrame, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
         BinaryPrimitives.WriteInt32BigEndian(frame[^8..], _lastStreamId);
-        _output.Write(frame);
+        Inner.Write(frame);
     }
 }

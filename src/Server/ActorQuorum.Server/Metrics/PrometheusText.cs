@@ -15,11 +15,7 @@ internal static class PrometheusText
     public static string Write(IEnumerable<MetricFamilySnapshot> families)
     {
         var text = new StringBuilder();
-        foreach (var family in families)
-        {
-            WriteFamily(family, text);
-        }
-
+        foreach (var family in families) WriteFamily(family, text);
         return text.ToString();
     }
 
@@ -41,9 +37,8 @@ internal static class PrometheusText
     private static void WriteFamily(MetricFamilySnapshot family, StringBuilder text)
     {
         var name = GetName(family);
-        var help = family.Description.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
-        text.Append("# HELP ").Append(name).Append(' ').Append(help).Append('\n');
-        text.Append("# TYPE ").Append(name).Append(' ').Append(GetTypeName(family.Kind)).Append('\n');
+        text.Append(CultureInfo.InvariantCulture, $"# HELP {name} {Escape(family.Description)}\n");
+        text.Append(CultureInfo.InvariantCulture, $"# TYPE {name} {GetTypeName(family.Kind)}\n");
         foreach (var series in family.Series)
         {
             if (family.Kind == MetricKind.Histogram)
@@ -91,21 +86,13 @@ internal static class PrometheusText
 
     private static void WriteLabel(string key, string value, ref char separator, StringBuilder text)
     {
-        text.Append(separator).Append(key).Append("=\"");
-        foreach (var c in value)
-        {
-            _ = c switch
-            {
-                '\\' => text.Append("\\\\"),
-                '"' => text.Append("\\\""),
-                '\n' => text.Append("\\n"),
-                _ => text.Append(c),
-            };
-        }
-
-        text.Append('"');
+        var escaped = Escape(value).Replace("\"", "\\\"", StringComparison.Ordinal);
+        text.Append(CultureInfo.InvariantCulture, $"{separator}{key}=\"{escaped}\"");
         separator = ',';
     }
+
+    private static string Escape(string text) =>
+        text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 
     private static string GetTypeName(MetricKind kind) => kind switch
     {

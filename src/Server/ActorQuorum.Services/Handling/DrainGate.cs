@@ -16,12 +16,6 @@ internal sealed class DrainGate(IQuorumNode node, RemoteAccess? remote, TimeProv
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// The error for etcd's Go client, which reconnects immediately and sends calls round-robin to all endpoints. It retries a write on the
-    /// next endpoint only after this exact text, which means that nothing was sent (isSafeRetryMutableRPC).
-    /// </summary>
-    private static readonly Status s_notSent = new(StatusCode.Unavailable, "there is no connection available");
-
     private readonly IServedNode? _served = IServedNode.Of(node);
     private readonly Lock _gate = new();
     private readonly HashSet<LongCall> _longCalls = [];
@@ -50,7 +44,7 @@ internal sealed class DrainGate(IQuorumNode node, RemoteAccess? remote, TimeProv
         if (!CallAccess.IsDataCall(call.Method) && !(isGo && NeedsOtherMember(call))) return;
 
         CloseConnection(call);
-        if (isGo) throw s_notSent.ToException();
+        if (isGo) throw ErrorTable.NotSent.ToException();
         var status = ErrorTable.ToStatus(cause.Kind == ProblemKind.Removed ? QuorumError.NotAMember : QuorumError.NoLeader);
         if (isStream) status = ErrorTable.TryAgain(status);
         throw status.WithReason(cause.Description);
@@ -104,7 +98,7 @@ internal sealed class DrainGate(IQuorumNode node, RemoteAccess? remote, TimeProv
         if (mayOthersServe && !IsAboutThisNode(call))
         {
             CloseConnection(call);
-            if (IsGoClient(call)) return s_notSent.ToException();
+            if (IsGoClient(call)) return ErrorTable.NotSent.ToException();
         }
 
         // A node that has not caught up may only have missed that authentication is enabled.
