@@ -71,7 +71,6 @@ public sealed record NodeStatus
     /// <remarks>A node that replays its log has the problem <c>starting</c>, whose description gives the progress.</remarks>
     public IReadOnlyList<MemberProblem> Problems { get; init; } = [];
 
-    /// <summary>The health issues that currently affect this node.</summary>
     internal MemberHealthIssue HealthIssue { get; init; }
 
     /// <summary>Whether the node has no leader, or is an unhealthy follower. In both cases its watches fall behind.</summary>

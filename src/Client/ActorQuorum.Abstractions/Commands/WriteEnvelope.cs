@@ -25,7 +25,6 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
     /// <summary>The gRPC metadata that holds a <see cref="WriteNumber"/>.</summary>
     public const string NumberHeader = "actorquorum-write-bin";
 
-    /// <summary>The bytes that a number adds to a command.</summary>
     public const int NumberBytes = PrefixBytes + WriteNumber.SizeBytes;
 
     // The formats 1 to 3 are those of a plain command.

@@ -31,7 +31,6 @@ internal sealed record SliceMove(int From, int To, ImmutableArray<int> Slices, b
 /// </remarks>
 internal sealed class JournalMap
 {
-    /// <summary>The name of cluster 0.</summary>
     public const string FirstClusterName = "first";
     public const int MaxClusters = 64;
     public const int MaxEndpointsLength = 2048;

@@ -28,7 +28,6 @@ internal ref struct PackedReader
 
     public readonly bool IsAtEnd => _rest.IsEmpty;
 
-    /// <summary>The bytes that have not been read.</summary>
     public readonly ReadOnlySpan<byte> Rest => _rest;
 
     public long Number()

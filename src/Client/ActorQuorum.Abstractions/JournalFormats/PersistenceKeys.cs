@@ -124,7 +124,6 @@ internal sealed class PersistenceKeys
     public KeyInterval Records(KeyName id, long fromSequenceNr) =>
         WithPrefix(Key('e', id.Span)) with { Start = Record(id, Math.Max(0, fromSequenceNr)).Memory };
 
-    /// <summary>The prefix of a tag's index.</summary>
     public ByteString TagIndex(string tag) => Key('t', KeyName.Of(tag).Span);
 
     /// <summary>The prefix of a tag's index, or of the all-events index if <paramref name="tag"/> is the default value.</summary>
@@ -137,7 +136,6 @@ internal sealed class PersistenceKeys
     public KeyInterval Snapshots(KeyName id, long from, long to = long.MaxValue) =>
         new(Snapshot(id, to).Memory, After(Snapshot(id, from)).Memory);
 
-    /// <summary>The key of a <see cref="DeleteMarker"/>.</summary>
     public ByteString DeleteMarkerKey(KeyName id) => Key('d', id.Span);
 
     public ByteString Upload(KeyName id) => Key('u', id.Span);

@@ -16,16 +16,13 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
     /// </summary>
     public const char Letter = '~';
 
-    /// <summary>The letter that identifies the keys of retained copies.</summary>
     public const char RetainedLetter = 'k';
 
     /// <summary>The letter that identifies the keys of erasure notices, which have the same layout as those of copies.</summary>
     public const char NoticeLetter = 'g';
 
-    /// <summary>The key of the <see cref="ProjectionSlot"/>.</summary>
     public ByteString Slot => Journal.Key(Letter, Name.Span);
 
-    /// <summary>The key of the <see cref="SlotCounters"/>.</summary>
     public ByteString Counters => PersistenceKeys.After(Slot);
 
     /// <summary>The prefix of the deleted records that the projection still needs.</summary>

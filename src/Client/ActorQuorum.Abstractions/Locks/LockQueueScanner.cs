@@ -20,7 +20,7 @@ internal sealed class LockQueueScanner(QuorumStore store)
     /// Returns the key range that contains all waiters, from NAME/- to NAME/g. A waiter's key continues with its lease ID, which starts
     /// with a minus sign or a hexadecimal digit.
     /// </summary>
-    public static KeyInterval GetKeys(ByteString name) => new(Concat(name, "/-"u8).Memory, Concat(name, "/g"u8).Memory);
+    public static KeyInterval GetKeys(ByteString name) => new(LockWaiter.Concat(name, "/-"u8), LockWaiter.Concat(name, "/g"u8));
 
     /// <summary>Finds the holder of a lock, or the leader of an election.</summary>
     /// <returns>The first waiter; the oldest unrelated key if there is no waiter; and the revision of the read.</returns>
@@ -73,12 +73,9 @@ internal sealed class LockQueueScanner(QuorumStore store)
     public async Task<(List<KeyValue> Blockers, long Revision, long KeyCount)> ListBlockersAsync(
         ByteString name, LockSharing sharing, CancellationToken cancellationToken)
     {
-        var keys = GetKeys(name);
-        var request = new RangeRequest
-        {
-            Key = ByteString.CopyFrom(keys.Start.Span), RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span), Limit = PageKeys,
-            LockName = name, OmitsReaders = sharing.IsReader,
-        };
+        var request = LockWaiter.Select(GetKeys(name), PageKeys);
+        request.LockName = name;
+        request.OmitsReaders = sharing.IsReader;
         List<KeyValue> blockers = [];
         (long Revision, long KeyCount)? firstPage = null;
         await foreach (var page in s_pager.ReadAsync(request, ReadAsync).AnyContext())
@@ -92,6 +89,4 @@ internal sealed class LockQueueScanner(QuorumStore store)
             return page;
         }
     }
-
-    private static ByteString Concat(ByteString start, ReadOnlySpan<byte> end) => ByteString.CopyFrom([.. start.Span, .. end]);
 }

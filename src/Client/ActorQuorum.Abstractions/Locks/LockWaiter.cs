@@ -33,7 +33,12 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
         return ByteString.CopyFrom([.. name.Span, Separator, .. Encoding.ASCII.GetBytes(suffix)]);
     }
 
-    public static KeyInterval AllKeys(ByteString name) => new(Concat(name, Separator), Concat(name, Separator + 1));
+    public static KeyInterval AllKeys(ByteString name) => new(Concat(name, [Separator]), Concat(name, [Separator + 1]));
+
+    public static byte[] Concat(ByteString name, ReadOnlySpan<byte> end) => [.. name.Span, .. end];
+
+    public static RangeRequest Select(KeyInterval keys, long limit) =>
+        new() { Key = ByteString.CopyFrom(keys.Start.Span), RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span), Limit = limit };
 
     /// <summary>Builds a transaction that adds a waiter and reads the queue, if it is short. An existing key is left unchanged.</summary>
     /// <remarks>
@@ -126,8 +131,6 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     public bool IsFirstKeyOf(RangeResponse response) =>
         response.Kvs is [var own, ..] && own.CreateRevision == CreateRevision && LockWaiterKey.Matches(Name, own);
 
-    private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];
-
     private static RangeRequest SelectQueue(ByteString name)
     {
         var request = Select(LockQueueScanner.GetKeys(name), QueuePosition.MaxKeys);
@@ -142,9 +145,6 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
         request.SortOrder = RangeRequest.Types.SortOrder.Descend;
         return request;
     }
-
-    private static RangeRequest Select(KeyInterval keys, long limit) =>
-        new() { Key = ByteString.CopyFrom(keys.Start.Span), RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span), Limit = limit };
 
     private static RequestOp Put(ByteString key, long lease, ByteString value) =>
         new() { RequestPut = new() { Key = key, Value = value, Lease = lease } };

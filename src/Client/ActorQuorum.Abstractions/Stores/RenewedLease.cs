@@ -377,7 +377,6 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     private long GetTimestamp(double ttlFraction) => _sentAt + (long)(_timeToLive.TotalSeconds * ttlFraction * _time.TimestampFrequency);
 
-    /// <summary>Returns the time until the given fraction of the TTL has elapsed.</summary>
     private TimeSpan GetTimeUntil(double ttlFraction) =>
         (_timeToLive * ttlFraction) - _time.GetElapsedTime(_sentAt) is { Ticks: > 0 } remaining ? remaining : TimeSpan.Zero;
 }

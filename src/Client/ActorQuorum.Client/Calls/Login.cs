@@ -79,7 +79,6 @@ internal sealed class Login(string name, string password, TimeProvider time)
         return _credentials;
     }
 
-    /// <summary>Caches the token that a login has returned.</summary>
     public void CacheToken(string? token)
     {
         lock (_gate)

@@ -318,7 +318,6 @@ internal interface IEndpointOrder
 {
     int Count { get; }
 
-    /// <summary>The timeout of a quick probe.</summary>
     TimeSpan ProbeTimeout { get; }
 
     /// <summary>Whether each endpoint is tried only once, even if there is time left.</summary>

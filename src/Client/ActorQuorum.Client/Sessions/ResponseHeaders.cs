@@ -22,14 +22,8 @@ internal static class ResponseHeaders
     {
         // The second byte is the header's length, as a one-byte varint.
         if (response.Span is not [HeaderTag, > 0 and < 0x80, ClusterIdTag, .. var digits]) return null;
-        var id = 0ul;
-        for (var i = 0; i < digits.Length; i++)
-        {
-            id |= (digits[i] & 0x7Ful) << (7 * i);
-            if (digits[i] < 0x80) break;
-        }
-
-        return id;
+        var position = 0;
+        return Varint.TryRead(digits, ref position, out var id) ? id : null;
     }
 
     public static ulong? FindClusterId<T>(T response, CallRules rules) => response switch

@@ -58,7 +58,6 @@ internal sealed class AuditLog : IDisposable
     public void OnUnknownUser(string user, string credentialKind, IPEndPoint? client) =>
         OnFailure(new("login", $"user {LogText.Quote(user)}"), $"its {credentialKind} is for a user who does not exist", user, client);
 
-    /// <summary>Records a <see cref="BulkRemoval"/>.</summary>
     public void OnRemoval(AuditEvent action, string outcome, string? user, IPEndPoint? client)
     {
         if (_log.IsEnabled(LogLevel.Information) && _removals.ShouldLog(GetKind(action, outcome, user, client), action.Subject))

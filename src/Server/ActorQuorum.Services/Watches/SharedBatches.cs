@@ -24,7 +24,6 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
     private ITimer? _timer;
     private long _readCount;
 
-    /// <summary>The number of batches that were read.</summary>
     public long ReadCount => Interlocked.Read(ref _readCount);
 
     /// <summary>Whether the watch's next batch is being read, or is ready.</summary>

@@ -97,7 +97,6 @@ internal sealed class StreamWatch(long id)
     public async ValueTask<WatchState> ReadBatchAsync(List<KeyVersion> changes, ReadSchedulingOptions scheduling) =>
         Truncate(changes, await Changes.ReadAsync(changes, s_limits, scheduling));
 
-    /// <summary>Returns all events of a batch.</summary>
     public IEnumerable<WatchEvent> GetEvents(List<KeyVersion> changes)
     {
         foreach (var change in changes.Count < MaxListed ? changes : Changes.ReadRevision(changes[0].ModRevision))
