@@ -122,3 +122,10 @@ internal interface IKeyIndex : IKeyReader
     /// <summary>Undoes the revision in progress, which began after the view was frozen.</summary>
     void Revert(IKeyReader frozen);
 }
+
+internal static class KeyReaderExtensions
+{
+    public static KeyVersion? FindLive<TIndex>(this TIndex index, ReadOnlySpan<byte> key)
+        where TIndex : IKeyReader =>
+        index.TryFind(key, out var found) ? found.Newest : null;
+}

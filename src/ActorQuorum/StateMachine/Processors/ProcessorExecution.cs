@@ -103,7 +103,7 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
     private bool CoalesceWrites(IReadOnlyCollection<Bytes> writtenKeys, IKeyReader before)
     {
         var outcome = writtenKeys.Order(ByteOrder.Instance)
-            .Select(key => (key, index.TryFind(key.Span, out var found) ? found.Newest : null)).ToList();
+            .Select(key => (key, index.FindLive(key.Span))).ToList();
         index.Revert(before);
         var hasChanged = false;
         foreach (var (key, newest) in outcome)

@@ -159,8 +159,7 @@ public sealed class ProcessorTransaction
 
     private ReadOnlyMemory<byte> Load(KeyVersion version) => Guard(version, static (_, stored) => stored.Value);
 
-    private KeyVersion? Find(Bytes key) =>
-        Guard(key, static (index, key) => index.TryFind(key.Span, out var found) ? found.Newest : null);
+    private KeyVersion? Find(Bytes key) => Guard(key, static (index, key) => index.FindLive(key.Span));
 
     /// <summary>
     /// Accesses the index and records a failed read in <see cref="Unavailable"/>, because the handler may catch the exception.

@@ -53,7 +53,7 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHeader header, 
         {
             var key = source.ReadBytes(lengthPlusOne - 1, "a key");
             sink.Write(key);
-            var known = !current.HasFiles && current.TryFind(key, out var found) ? found.Newest : null;
+            var known = current.HasFiles ? null : current.FindLive(key);
             RestoreBytes += known is null ? key.Length : 0;
             for (var isNewest = true; CopyNumber(sink) is > 0 and var revision; isNewest = false)
             {

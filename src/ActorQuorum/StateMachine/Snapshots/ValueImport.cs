@@ -26,8 +26,7 @@ internal sealed class ValueImport(ValueStore? values, KeyIndexRoot? current)
     public List<KeyVersion> Unwritten { get; } = [];
 
     /// <summary>Returns the newest version of a key in the current state, or null.</summary>
-    public KeyVersion? FindCurrent(byte[] key) =>
-        current is { HasFiles: false } index && index.TryFind(key, out var found) ? found.Newest : null;
+    public KeyVersion? FindCurrent(byte[] key) => current is { HasFiles: false } index ? index.FindLive(key) : null;
 
     /// <summary>
     /// Whether a version of the current state can be reused as the only version of a restored key. It must have no predecessor

@@ -50,11 +50,9 @@ internal sealed class LockQueueCache(CompactedRevision compacted)
         var found = waiters.List(range).Take((int)range.Limit + 1).ToList();
         var hasMore = found.Count > range.Limit;
         if (hasMore) found.RemoveAt(found.Count - 1);
-        for (var i = 0; !range.KeysOnly && i < found.Count; i++) found[i] = FindLive(index, found[i].Key)!;
+        for (var i = 0; !range.KeysOnly && i < found.Count; i++) found[i] = index.FindLive(found[i].Key)!;
         return new(found, hasMore, count, waiters.Revision);
     }
-
-    private static KeyVersion? FindLive(KeyIndexRoot index, byte[] key) => index.TryFind(key, out var slot) ? slot.Newest : null;
 
     private static long Measure(ByteString name, SortedWaiters? waiters) =>
         waiters is null ? 0 : EntryBytes + name.Length + waiters.SizeBytes;
@@ -110,7 +108,7 @@ internal sealed class LockQueueCache(CompactedRevision compacted)
             ReadMeter.Spend();
             if (!prefix.Contains(change.Key)) continue;
             waiters = waiters.Without(change.Key);
-            if (FindLive(index, change.Key) is { } version && LockWaiterKey.Matches(name, version.Key, version.Lease))
+            if (index.FindLive(change.Key) is { } version && LockWaiterKey.Matches(name, version.Key, version.Lease))
                 waiters = waiters.With(version);
         }
 

@@ -50,7 +50,7 @@ internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys
     public IdRecord ReadRecord(KeyName id) =>
         Find(keys.Head(id)) is { } head ? IdRecord.Decode(head.Key, head.Value.Span, head.CreateRevision) : IdRecord.None;
 
-    public KeyVersion? Find(ByteString key) => index.TryFind(key.Span, out var found) ? found.Newest : null;
+    public KeyVersion? Find(ByteString key) => index.FindLive(key.Span);
 
     /// <summary>Issues an offset after all stored events.</summary>
     /// <exception cref="InvalidDataException">The stored offsets are corrupt. The index is then unchanged.</exception>

@@ -130,7 +130,7 @@ internal sealed class AppendApplier(
     /// </summary>
     private StoredHead? ReadHead(KeyName id)
     {
-        if (Find(_keys.Write(_keyBuffer, 'h', id.Span)) is not { } head) return null;
+        if (index.FindLive(_keys.Write(_keyBuffer, 'h', id.Span)) is not { } head) return null;
         var isRecord = hasIdRecords && head.ValueLength is >= IdRecord.WriterEnd and <= IdRecord.MaxBytes;
         if (!isRecord && head.ValueLength != IdRecord.HeadEnd) return StoredHead.Unwritable;
         var value = head.Value;
@@ -273,8 +273,6 @@ internal sealed class AppendApplier(
     }
 
     private void Put(ReadOnlySpan<byte> key, PackedWriter value) => index.Put(key, value.Written.ToArray(), revision);
-
-    private KeyVersion? Find(ReadOnlySpan<byte> key) => index.TryFind(key, out var found) ? found.Newest : null;
 
     /// <summary>The two fields of an <see cref="IdRecord"/> that an append replaces, and the bytes of the others.</summary>
     private readonly record struct StoredHead(long SequenceNr, int Writer, ReadOnlyMemory<byte> Rest)

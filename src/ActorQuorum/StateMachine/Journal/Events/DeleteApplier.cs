@@ -18,7 +18,7 @@ internal static class DeleteApplier
     /// <exception cref="InvalidDataException">The entry is corrupt.</exception>
     public static long? FindOffset(this DeleteBatch batch, IKeyIndex index, DeletedEntry entry)
     {
-        var stored = index.TryFind(batch.GetKey(entry), out var own) ? own.Newest : FindShared(batch, index, entry);
+        var stored = index.FindLive(batch.GetKey(entry)) ?? FindShared(batch, index, entry);
         if (stored is not { ValueLength: <= MaxSharedBytes } || stored.CreateRevision != entry.Revision) return null;
         var key = ByteString.CopyFrom(stored.Key);
         var value = ByteString.CopyFrom(stored.Value.Span);

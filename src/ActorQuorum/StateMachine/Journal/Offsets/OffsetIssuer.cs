@@ -58,9 +58,9 @@ internal readonly struct OffsetIssuer
         _index = index;
         _keys = keys;
         _context = context;
-        _storedEras = Find(keys.Eras.Span)?.Value ?? default;
-        var lastWrite = Find(keys.LastWrite.Span);
-        _epoch = Find(keys.Epoch.Span) is { } key ? new((int)Math.Min(key.Version, int.MaxValue), key.ModRevision) : Epoch.First;
+        _storedEras = _index.FindLive(keys.Eras.Span)?.Value ?? default;
+        var lastWrite = _index.FindLive(keys.LastWrite.Span);
+        _epoch = _index.FindLive(keys.Epoch.Span) is { } key ? new((int)Math.Min(key.Version, int.MaxValue), key.ModRevision) : Epoch.First;
         var writtenAt = lastWrite?.ModRevision ?? 0;
         _issued = IssuedOffsets.Decode(keys, _storedEras.Span, (lastWrite?.Value ?? default).Span, writtenAt, _epoch);
 
@@ -138,6 +138,4 @@ internal readonly struct OffsetIssuer
 
         static long GetNextEpochStart(long time) => (time | Epoch.PositionMask) + 1;
     }
-
-    private KeyVersion? Find(ReadOnlySpan<byte> key) => _index.TryFind(key, out var found) ? found.Newest : null;
 }
