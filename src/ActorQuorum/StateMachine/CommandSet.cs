@@ -90,7 +90,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     private static int? GetLevelOfForm(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
         CommandKind.Txn when request.Span.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,
-        CommandKind.Append => JournalCommands.GetAppendLevel(request.Span),
+        CommandKind.Append => AppendApplier.GetLevel(request.Span),
         CommandKind.ChangeJournal when JournalChange.Read(request)?.GetLevel() == FeatureLevel.JournalLosses => FeatureLevel.JournalLosses,
         CommandKind.Auth => GetLevelOfAuthChange(request.Span),
         _ => null,

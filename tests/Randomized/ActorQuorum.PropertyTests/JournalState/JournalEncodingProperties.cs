@@ -130,7 +130,7 @@ internal sealed class JournalEncodingProperties(Random random)
         }
 
         var batch = AppendBatch.Read(request.ToValue().Memory);
-        (batch is null, JournalCommands.GetAppendLevel(request.Written)).ShouldBe((excess > 0, level));
+        (batch is null, AppendApplier.GetLevel(request.Written)).ShouldBe((excess > 0, level));
         batch?.Records[0].KnownWriter.ShouldBe(known);
     }
 

@@ -30,14 +30,6 @@ internal static class JournalCommands
         _ => RecordTrim.Read(request)?.Keys,
     };
 
-    /// <summary>Returns the feature level that an append needs.</summary>
-    public static int GetAppendLevel(ReadOnlySpan<byte> request)
-    {
-        var flags = AppendBatch.ReadFlags(request);
-        if ((flags & AppendBatch.StrictFlag) == 0) return FeatureLevel.Appends;
-        return (flags & AppendBatch.WritersFlag) == 0 ? FeatureLevel.StrictAppends : FeatureLevel.IdRecords;
-    }
-
     /// <summary>
     /// Returns the request, or an empty (malformed) one if it needs a higher feature level, so that this member rejects it exactly as older
     /// members do, and as it did itself when it first applied a stored log.
@@ -46,7 +38,7 @@ internal static class JournalCommands
     {
         CommandKind.ChangeJournal when level < FeatureLevel.Current
             && JournalChange.Read(request)?.GetLevel() > Math.Max(level, FeatureLevel.IdRecords) => default,
-        CommandKind.Append when GetAppendLevel(request.Span) > Math.Max(level, FeatureLevel.Appends) => default,
+        CommandKind.Append when AppendApplier.GetLevel(request.Span) > Math.Max(level, FeatureLevel.Appends) => default,
         _ => request,
     };
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.JournalFormats;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Transactions;
@@ -52,6 +53,14 @@ internal sealed class AppendApplier(
 
     /// <summary>For each record, the distance of its last event from the first offset.</summary>
     private readonly int[] _positions = new int[batch.Records.Length];
+
+    /// <summary>Returns the feature level that an append needs.</summary>
+    public static int GetLevel(ReadOnlySpan<byte> request)
+    {
+        var flags = AppendBatch.ReadFlags(request);
+        if ((flags & AppendBatch.StrictFlag) == 0) return FeatureLevel.Appends;
+        return (flags & AppendBatch.WritersFlag) == 0 ? FeatureLevel.StrictAppends : FeatureLevel.IdRecords;
+    }
 
     /// <summary>Applies the batch and returns its results, or a rejection if it was sent to the wrong cluster.</summary>
     /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>

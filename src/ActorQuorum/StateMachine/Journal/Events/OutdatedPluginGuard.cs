@@ -18,7 +18,7 @@ internal static class OutdatedPluginGuard
         FailedPrecondition, "actorquorum: the application's journal plugin is too old for this cluster; update its ActorQuorum packages");
 
     public static Rejection? CheckAppend(ReadOnlySpan<byte> request) =>
-        JournalCommands.GetAppendLevel(request) < FeatureLevel.IdRecords ? Outdated : null;
+        AppendApplier.GetLevel(request) < FeatureLevel.IdRecords ? Outdated : null;
 
     public static Rejection? CheckTxn(TxnFields txn)
     {
