@@ -1,6 +1,4 @@
-using System.Runtime.InteropServices;
 using ActorQuorum.Commands;
-using Google.Protobuf;
 
 namespace ActorQuorum.JournalFormats;
 

@@ -1,6 +1,5 @@
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 

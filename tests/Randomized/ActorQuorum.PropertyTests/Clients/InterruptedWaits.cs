@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Locks;
 using ActorQuorum.Tests.Models;
 using Google.Protobuf;

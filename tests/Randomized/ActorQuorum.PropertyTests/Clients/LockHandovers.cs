@@ -3,7 +3,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Models;
 using Google.Protobuf;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;

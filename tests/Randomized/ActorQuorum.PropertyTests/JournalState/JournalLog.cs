@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.PropertyTests.Commands;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;

@@ -6,7 +6,6 @@ using ActorQuorum.PropertyTests.Commands;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Deduplication;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;

@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Tests.Journals.Fakes;
 
