@@ -193,15 +193,17 @@ internal sealed class Trial(Target target, int size, CancellationToken timeLimit
         _ => null,
     };
 
-    /// <summary>Gives the background work of the set-up up to half a second to end, so that it is not charged to the items.</summary>
+    /// <summary>Gives the background work of the set-up up to a second to end, so that it is not charged to the items.</summary>
     private async Task WaitUntilQuietAsync()
     {
         GC.Collect();
-        for (var attempt = 0; attempt < 25; attempt++)
+        for (var attempt = 0; attempt < 50; attempt++)
         {
-            var before = CpuClock.Read(target.ProcessId);
+            var before = ReadCpu();
             await Task.Delay(s_quietPeriod, Ended);
-            if (CpuClock.Read(target.ProcessId) - before < s_quietPeriod / 5) return;
+            if (ReadCpu() - before < s_quietPeriod / 5) return;
         }
+
+        TimeSpan ReadCpu() => CpuClock.Read(Environment.ProcessId) + (ReadServerCpu() ?? TimeSpan.Zero);
     }
 }

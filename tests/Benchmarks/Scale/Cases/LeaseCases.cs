@@ -31,9 +31,18 @@ internal static class LeaseCases
         }),
         new("lease-hold", Leases, Via.DotNet, trial => trial.MeasureAsync(trial.Size, async () =>
         {
-            var held = new HeldLease[trial.Size];
-            await trial.ForEachAsync(Enumerable.Range(0, trial.Size), async i => held[i] = await trial.Store.Leases.HoldAsync(s_longTtl));
-            await trial.ForEachAsync(held, lease => lease.DisposeAsync().AsTask());
+            var held = new HeldLease?[trial.Size];
+            try
+            {
+                await trial.ForEachAsync(
+                    Enumerable.Range(0, trial.Size), async i => held[i] = await trial.Store.Leases.HoldAsync(s_longTtl, trial.Ended));
+            }
+            finally
+            {
+                // Also after the time limit, because the renewals would otherwise slow all later cases.
+                await Parallel.ForEachAsync(
+                    held.OfType<HeldLease>(), new ParallelOptions { MaxDegreeOfParallelism = 256 }, (lease, _) => lease.DisposeAsync());
+            }
         })),
         new("lease-list", Leases, Via.Wire, async trial =>
         {

@@ -51,7 +51,8 @@ internal static class PageCases
             {
                 SortTarget = SortTarget.Create, SortOrder = SortOrder.Ascend, Limit = 20, Serializable = true,
             };
-            await MeasureRefreshesAsync(trial, async () => await trial.KV.RangeAsync(oldest));
+            var request = new TxnRequest { Success = { new RequestOp { RequestRange = oldest } } };
+            await MeasureRefreshesAsync(trial, async () => await trial.KV.TxnAsync(request));
         }),
 
         // journal/reads.js
