@@ -23,6 +23,8 @@ internal sealed class ScaleBenchmark(string[] options)
         .. ProcessorCases.All, .. JournalCases.All, .. CommandCases.All, .. PageCases.All,
     ];
 
+    /// <summary>etcd cannot be embedded in .NET, so an embedded node's row reuses the results of the client on etcd.</summary>
+    private readonly Dictionary<(ScaleCase Case, Via Via, int Round), Outcome> _onEtcd = [];
     private bool _hasFailed;
 
     private string Aq => GetOption("aq=") ?? ChildProcess.Aq;
@@ -90,7 +92,7 @@ internal sealed class ScaleBenchmark(string[] options)
     private async Task PrintRowAsync(ScaleCase scaleCase, Via via)
     {
         List<Round> rounds = [];
-        while (rounds.Count < Rounds) rounds.Add(await MeasureRoundAsync(scaleCase, via));
+        while (rounds.Count < Rounds) rounds.Add(await MeasureRoundAsync(scaleCase, via, rounds.Count));
         _hasFailed |= rounds.Exists(round => round.Usual.Cost is null || round.Large.Cost is null);
         var failures = rounds.SelectMany(round => (string?[])[round.Usual.Failure, round.Large.Failure, round.Etcd?.Failure]).Distinct();
         Report.Line(
@@ -109,21 +111,21 @@ internal sealed class ScaleBenchmark(string[] options)
             : "-";
     }
 
-    private async Task<Round> MeasureRoundAsync(ScaleCase scaleCase, Via via)
+    private async Task<Round> MeasureRoundAsync(ScaleCase scaleCase, Via via, int round)
     {
-        // etcd cannot be embedded in .NET, so an embedded node is compared with the client on etcd.
-        await using var etcd = scaleCase.RunsOnEtcd && !options.Contains("no-etcd")
-            ? new Target(Aq, via == Via.Embedded ? Via.Client : via, new EtcdProcesses(nodes: 1))
+        var etcdRun = (scaleCase, Via: via == Via.Embedded ? Via.Client : via, round);
+        await using var etcd = scaleCase.RunsOnEtcd && !options.Contains("no-etcd") && !_onEtcd.ContainsKey(etcdRun)
+            ? new Target(Aq, etcdRun.Via, new EtcdProcesses(nodes: 1))
             : null;
         await using var large = CreateTarget(via, portOffset: 20);
         await using var usual = CreateTarget(via, portOffset: 0);
 
         // A start mostly waits for the election, so the nodes start together.
         await Task.WhenAll(usual.StartAsync(), large.StartAsync(), etcd?.StartAsync() ?? Task.CompletedTask);
-        return new(
-            await MeasureAsync(scaleCase, usual, scaleCase.Size),
-            await MeasureAsync(scaleCase, large, scaleCase.Size * Factor),
-            etcd is null ? null : await MeasureAsync(scaleCase, etcd, scaleCase.Size * Factor));
+        var atUsualSize = await MeasureAsync(scaleCase, usual, scaleCase.Size);
+        var atLargeSize = await MeasureAsync(scaleCase, large, scaleCase.Size * Factor);
+        if (etcd is not null) _onEtcd[etcdRun] = await MeasureAsync(scaleCase, etcd, scaleCase.Size * Factor);
+        return new(atUsualSize, atLargeSize, _onEtcd.GetValueOrDefault(etcdRun));
     }
 
     private Target CreateTarget(Via via, int portOffset) =>

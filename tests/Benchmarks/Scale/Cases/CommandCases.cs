@@ -55,7 +55,7 @@ internal static class CommandCases
         new("aq-status", 500, Via.Aq, async trial =>
         {
             await LeaseCases.GrantWithKeysAsync(trial);
-            await trial.MeasureEachAsync(new int[3], _ => trial.RunAqAsync("status"), callers: 1);
+            await trial.RepeatAsync(() => trial.RunAqAsync("status"), itemsEach: 1);
         }),
         WithEvents("aq-journal-list", eventsPerId: 1, _ => ["journal", "list"]),
         WithEvents("aq-journal-sizes", eventsPerId: 10, _ => ["journal", "sizes"]),

@@ -21,10 +21,10 @@ internal static class JournalCases
 
     public static ScaleCase[] All { get; } =
     [
-        WithSystem("journal-append", 1000, Via.DotNet, (trial, system) => trial.MeasureAsync(
-            trial.Size, () => Task.WhenAll(trial.CreateKeys(Ids).Select(id => JournalBenchmark.PersistAsync(system, id, trial.Size / Ids))))),
-        WithSystem("journal-actors", 500, Via.DotNet, (trial, system) => trial.MeasureAsync(
-            trial.Size, () => Task.WhenAll(trial.CreateKeys(trial.Size).Select(id => JournalBenchmark.PersistAsync(system, id, 1))))),
+        WithSystem("journal-append", 1000, Via.DotNet, (trial, system) =>
+            trial.MeasureAsync(trial.Size, () => PersistAsync(trial, system, Ids, trial.Size / Ids))),
+        WithSystem("journal-actors", 500, Via.DotNet, (trial, system) =>
+            trial.MeasureAsync(trial.Size, () => PersistAsync(trial, system, trial.Size, eventsEach: 1))),
         WithSystem("journal-replay", 300, Via.DotNet, async (trial, system) =>
         {
             var id = (await FillAsync(trial, ids: 1))[0];
@@ -61,7 +61,8 @@ internal static class JournalCases
             await FillAsync(trial, Ids);
             var (handled, finished) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
             var measuring = new TaskCompletionSource();
-            var host = await StartAsync(trial, akka => akka.WithQuorumProjection(trial.Name, ProjectionQuery.ByTag(trial.Name), HandleAsync));
+            var query = ProjectionQuery.ByTag(trial.Name);
+            var host = await StartAsync(trial, akka => akka.WithQuorumProjection(trial.Name, query, HandleAsync));
             await trial.MeasureAsync(trial.Size, () =>
             {
                 measuring.SetResult();
@@ -77,19 +78,18 @@ internal static class JournalCases
             }
         }),
 
-        // The size is the number of running projections, whose tags no event has.
-        Create("beside-projections", 20, Via.Client, async trial =>
+        // The size is the number of running projections, whose tags no event has. The cost includes their polling, once a second.
+        Create("beside-projections", 10, Via.Client, async trial =>
         {
             var host = await StartProjectionsAsync(trial);
             await trial.SampleAsync(trial.CreateKeys(100), key => trial.Store.PutAsync(key, key), callers: 4);
             await host.StopAsync();
         }),
-        Create("journal-beside-projections", 20, Via.Client, async trial =>
+        Create("journal-beside-projections", 10, Via.Client, async trial =>
         {
             var host = await StartProjectionsAsync(trial);
             var (system, events) = (host.Services.GetRequiredService<ActorSystem>(), trial.IsWarmUp ? 1 : 300);
-            await trial.MeasureAsync(
-                4 * events, () => Task.WhenAll(trial.CreateKeys(4).Select(id => JournalBenchmark.PersistAsync(system, id, events))));
+            await trial.MeasureAsync(4 * events, () => PersistAsync(trial, system, actors: 4, events));
             await host.StopAsync();
         }),
     ];
@@ -125,7 +125,11 @@ internal static class JournalCases
             akka.WithQuorumProjection(name, ProjectionQuery.ByTag(name), _ => Task.CompletedTask);
     });
 
-    private static QuorumReadJournal GetQueries(ActorSystem system) => system.ReadJournalFor<QuorumReadJournal>(QuorumReadJournal.Identifier);
+    private static Task PersistAsync(Trial trial, ActorSystem system, int actors, int eventsEach) =>
+        Task.WhenAll(trial.CreateKeys(actors).Select(id => JournalBenchmark.PersistAsync(system, id, eventsEach)));
+
+    private static QuorumReadJournal GetQueries(ActorSystem system) =>
+        system.ReadJournalFor<QuorumReadJournal>(QuorumReadJournal.Identifier);
 
     private static Task<int> CountAsync<T>(ActorSystem system, Source<T, Akka.NotUsed> source) =>
         source.RunAggregate(0, (count, _) => count + 1, system.Materializer());

@@ -2,7 +2,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Stores;
-using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using static ActorQuorum.Etcd.RangeRequest.Types;
