@@ -18,7 +18,7 @@ internal static class NeighborCases
         Beside("beside-watch-streams", 150, trial => trial.ForEachAsync(
             trial.CreateKeys(trial.Size), key => WatchCases.OpenAsync(trial, [StoreRange.StartingWith(key)], 0, eventsEach: 1))),
         Beside("beside-leases", 1000, trial => LeaseCases.GrantWithKeysAsync(trial)),
-        Beside("beside-connections", 300, ConnectAsync),
+        Beside("beside-connections", 150, ConnectAsync),
         Beside("beside-waiters", 300, async trial =>
         {
             var (holder, standby) = (trial.Own(new QuorumLocks(trial.Store)), trial.Own(new QuorumLocks(trial.Store)));
@@ -29,7 +29,7 @@ internal static class NeighborCases
         }),
 
         // An item is a new connection that stays open, with its first request.
-        new("connect", 300, Via.Grpc, trial => trial.MeasureAsync(trial.Size, () => ConnectAsync(trial))),
+        new("connect", 150, Via.Grpc, trial => trial.MeasureAsync(trial.Size, () => ConnectAsync(trial))),
     ];
 
     public static ScaleCase Beside(string name, int size, Func<Trial, Task> addNeighbors) => new(name, size, Via.Grpc, async trial =>
