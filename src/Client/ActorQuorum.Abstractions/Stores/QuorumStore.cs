@@ -121,7 +121,8 @@ public sealed class QuorumStore
     public async Task<StoreEntry?> GetAsync(
         Bytes key, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
     {
-        var (response, _) = await ReadAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).AnyContext();
+        var result = await QueryAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).AnyContext();
+        var response = RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span);
         return response.Kvs.Count == 0 ? null : response.Kvs[0].ToEntry();
     }
 
@@ -418,11 +419,15 @@ public sealed class QuorumStore
     internal async Task<(RangeResponse Response, long Revision)> ReadAsync(
         RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
+        var result = await QueryAsync(request, consistency, cancellationToken).AnyContext();
+        return (RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span), result.Revision);
+    }
+
+    private Task<CommandResult> QueryAsync(RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
+    {
         PendingWriteReadDetector.OnRead(this, request);
         request.Serializable = consistency == Consistency.Serializable;
-        var query = new StoreRequest(CommandKind.Range, request) { Caller = Caller };
-        var result = await _gateway.QueryAsync(query, consistency, cancellationToken).AnyContext();
-        return (RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span), result.Revision);
+        return _gateway.QueryAsync(new(CommandKind.Range, request) { Caller = Caller }, consistency, cancellationToken);
     }
 
     private async Task<CommandResult> WriteAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>

@@ -109,7 +109,8 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
         {
             try
             {
-                await client.Client.Leases.KeepAliveAsync(id);
+                await client.Client.Gateway.QueryAsync(
+                    new(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }), Consistency.Serializable, default);
             }
             catch (QuorumException)
             {
