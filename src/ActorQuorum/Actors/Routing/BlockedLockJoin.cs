@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
-using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
@@ -16,19 +17,25 @@ namespace ActorQuorum.Actors.Routing;
 /// </remarks>
 internal static class BlockedLockJoin
 {
-    /// <summary>Whether a command is a join that <see cref="LockWaiter.Join"/> has marked as patient, and another waiter exists.</summary>
+    /// <summary>Whether a command has a <see cref="TxnRequest.AwaitedLock"/>, and that lock already has a waiter.</summary>
     public static bool Matches(ReadOnlyMemory<byte> command, KeyValueView view)
     {
         if (command.Span is not [_, (byte)CommandKind.Txn, ..] || !Command.TryDecode(command, out _, out var request)) return false;
-        var operations = new TxnBody(request).Success.GetEnumerator();
-        if (!operations.MoveNext() || operations.Current is not { Kind: TxnOperationKind.Put } first) return false;
-        if (!operations.MoveNext() || operations.Current is not { Kind: TxnOperationKind.Range } second) return false;
-        if (RangeFields.Read(second.Request, out var range) is not null || !range.IsSerializable || !range.KeysOnly) return false;
-        if (PutFields.Read(first.Request, out var put) is not null || !LockWaiterKey.HasLeaseSuffix(put.Key.Span, put.Lease)) return false;
+        var awaitedLock = ReadAwaitedLock(request);
+        if (awaitedLock.IsEmpty) return false;
 
         // Only the memtable is read, so that this never waits for the disk. The keys of a contended lock are recent, so they are there.
-        var name = UnsafeByteOperations.UnsafeWrap(put.Key[..Math.Max(0, put.Key.Span.LastIndexOf((byte)'/'))]);
+        var name = UnsafeByteOperations.UnsafeWrap(awaitedLock);
         using var keys = view.ScanMemtable(LockQueueScanner.GetKeys(name));
         return keys.MoveNext() && LockWaiterKey.Matches(name, keys.Current.Key, keys.Current.Newest.Lease);
+    }
+
+    private static ReadOnlyMemory<byte> ReadAwaitedLock(ReadOnlyMemory<byte> txn)
+    {
+        const uint Tag = (TxnRequest.AwaitedLockFieldNumber << 3) | (uint)WireType.Length;
+        for (var reader = new WireReader(txn.Span); reader.Next(); reader.Skip())
+            if (reader.Tag == Tag)
+                return reader.Bytes(txn);
+        return default;
     }
 }

@@ -44,19 +44,15 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     /// <remarks>
     /// <para>Every member executes the read, so it is in key order and stops at its limit. A sorted read would scan the whole queue.</para>
     /// <para>If <paramref name="isPatient"/> is true, the caller wants an exclusive lock and will wait long for it, so the leader may delay
-    /// the transaction while the lock is taken. The serializable flag carries that hint, because it has no other effect in a write.</para>
+    /// the transaction while the lock is taken.</para>
     /// </remarks>
-    public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value, bool isPatient)
+    public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value, bool isPatient) => new()
     {
-        var queue = SelectQueue(name);
-        queue.Serializable = isPatient;
-        return new()
-        {
-            Compare = { StoreCondition.CreatedAt(key, 0) },
-            Success = { Put(key, lease, value), new RequestOp { RequestRange = queue } },
-            Failure = { new RequestOp { RequestRange = new() { Key = key } } },
-        };
-    }
+        Compare = { StoreCondition.CreatedAt(key, 0) },
+        Success = { Put(key, lease, value), new RequestOp { RequestRange = SelectQueue(name) } },
+        Failure = { new RequestOp { RequestRange = new() { Key = key } } },
+        AwaitedLock = isPatient ? name : ByteString.Empty,
+    };
 
     /// <summary>
     /// Like <see cref="Join"/> for a new key, but the transaction fails if any key in the queue's range was created after

@@ -97,6 +97,20 @@ public sealed class GroupCommitGateTests
     }
 
     [Fact]
+    public void A_join_leaves_at_once_if_it_only_reads_the_queue_as_serializable()
+    {
+        LeadWithKey("lock/7");
+        HandOverLock(holdTime: TimeSpan.Zero);
+        var name = ByteString.CopyFromUtf8("lock");
+        var join = LockWaiter.Join(name, LockWaiter.CreateKey(name, 7, "-1"), 7, ByteString.Empty, isPatient: false);
+        join.Success[1].RequestRange.Serializable = true;
+
+        Ask(Command.Encode(CommandKind.Txn, join));
+
+        _node.TakeProposals().ShouldHaveSingleItem();
+    }
+
+    [Fact]
     public void The_time_that_a_join_waits_for_a_batch_in_flight_does_not_make_a_handover_slow()
     {
         LeadWithKey("lock/7");
