@@ -1,5 +1,4 @@
 using ActorQuorum.BackgroundTasks.Members;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node.Checks;
 using ActorQuorum.Platform;
@@ -101,9 +100,9 @@ internal interface IServedNode : IWatchSource
     /// <summary>Transfers leadership to a voter once it has caught up. Returns true if this node is no longer the leader.</summary>
     Task<bool> HandOverAsync(MemberId successor, TimeSpan timeout);
 
-    IAsyncEnumerable<StoreChanges> IWatchSource.WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken)
+    IAsyncEnumerable<StoreChanges> IWatchSource.WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken)
     {
         var hub = Watches;
-        return StoreWatch.ReadAsync(hub, keys, fromRevision, hub.Source.History.Revision, cancellationToken);
+        return StoreWatch.ReadAsync(hub, watch, hub.Source.History.Revision, cancellationToken);
     }
 }

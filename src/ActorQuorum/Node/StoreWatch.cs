@@ -1,7 +1,5 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Locks;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Platform.Threads;
@@ -23,17 +21,13 @@ internal static class StoreWatch
     private const long MaxBytes = 1 << 20;
     private static readonly TimeSpan s_memoryRetryDelay = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>
-    /// Streams the changes to <paramref name="keys"/>, starting at revision <paramref name="fromRevision"/>, or after revision
-    /// <paramref name="currentRevision"/> if <paramref name="fromRevision"/> is 0.
-    /// </summary>
+    /// <summary>Streams the changes. A request without a start revision begins after <paramref name="currentRevision"/>.</summary>
     public static async IAsyncEnumerable<StoreChanges> ReadAsync(
-        WatchHub hub, KeyInterval keys, long fromRevision, long currentRevision,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
+        WatchHub hub, StoreWatchRequest request, long currentRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var signal = new ChangeSignal();
-        var options = new WatchOptions(keys) { SkipsCreates = LockWatchRange.FindName(keys) is not null };
-        using var watch = hub.Open(options, fromRevision, signal.Set, currentRevision);
+        var options = new WatchOptions(request.Keys) { SkipsCreates = request.WaiterPrefix is not null };
+        using var watch = hub.Open(options, request.FromRevision, signal.Set, currentRevision, request.WaiterPrefix);
         var changes = new List<KeyVersion>();
         while (true)
         {

@@ -83,12 +83,8 @@ internal sealed class ClientGateway : IStoreGateway
             _ => SendAsync(query, cancellationToken),
         };
 
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        _watches.ReadAsync(keys, fromRevision, WatchKind.Ordinary, _startRevisions, cancellationToken);
-
-    public IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
-        _watches.ReadAsync(keys, fromRevision, kind, _startRevisions, cancellationToken);
+    public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+        _watches.ReadAsync(watch, _startRevisions, cancellationToken);
 
     /// <summary>
     /// Delays a write until the watches that were started "from now" have fetched their start revision. Otherwise a caller that starts a

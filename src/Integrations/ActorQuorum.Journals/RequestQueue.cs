@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
@@ -136,7 +135,7 @@ internal sealed class RequestQueue
         public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             queue.SendAsync(isUrgent, query, () => inner.QueryAsync(query, consistency, cancellationToken), cancellationToken);
 
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-            inner.WatchAsync(keys, fromRevision, cancellationToken);
+        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+            inner.WatchAsync(watch, cancellationToken);
     }
 }

@@ -85,7 +85,8 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
     public async IAsyncEnumerable<StoreChanges> WatchAsync(
         KeyInterval keys, long revision, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await using var changes = store.WatchAsync(keys, revision + 1, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        var watch = new StoreWatchRequest(keys, revision + 1);
+        await using var changes = store.WatchAsync(watch, cancellationToken).GetAsyncEnumerator(cancellationToken);
         while (await MoveNextAsync(changes, cancellationToken).AnyContext()) yield return changes.Current;
     }
 

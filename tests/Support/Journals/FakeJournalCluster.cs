@@ -115,7 +115,7 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
         return Query(query.ToCommand());
     }
 
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+    public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
         AsyncEnumerable.Empty<StoreChanges>();
 
     /// <summary>Returns a function that creates a cluster with a given ID and the state at the time of this call.</summary>

@@ -114,7 +114,7 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
                 ? throw new QuorumException(QuorumError.Refused, "the answer is too large")
                 : clusters[name].QueryAsync(query, consistency, cancellationToken), commandBytes: 0, cancellationToken);
 
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
             throw new NotSupportedException("This fake supports only current queries.");
 
         private bool IsTooLarge(StoreRequest query) => clusters.MaxPageKeys < int.MaxValue

@@ -13,7 +13,7 @@ namespace ActorQuorum.StateMachine.Watches;
 /// waiting, and remembers them, because they have unread changes. Callers must hold the hub's lock.
 /// </summary>
 /// <remarks>
-/// A <see cref="LockWatchRange"/> names the lease of the watch's waiters. A delete cannot admit any of them while the first key of the
+/// <see cref="Watch.WaiterPrefix"/> names the lease of the watch's waiters. A delete cannot admit any of them while the first key of the
 /// queue is an exclusive holder with another lease. No event is dropped: the watch receives the deferred deletes when one of its own keys
 /// becomes the first or is deleted, when its client asks for progress, when a compaction needs its history, or after
 /// <see cref="MaxRevisions"/>.
@@ -38,15 +38,15 @@ internal sealed class DeferredLockWatches
 
     public Watch[] ToArray() => [.. _watches.Keys];
 
-    public bool Contains(Watch watch) => watch.LockOwner is not null && _watches.ContainsKey(watch);
+    public bool Contains(Watch watch) => watch.WaiterPrefix is not null && _watches.ContainsKey(watch);
 
     /// <summary>Whether a change cannot admit any waiter of a watch. <paramref name="index"/> must include that change.</summary>
     public bool CanDefer(Watch watch, KeyVersion change, IKeyReader index)
     {
-        if (watch.LockOwner is not { } owner || change.IsLive || change.Key.AsSpan().StartsWith(owner)) return false;
+        if (watch.WaiterPrefix is not { } prefix || change.IsLive || change.Key.AsSpan().StartsWith(prefix.Span)) return false;
         var keys = watch.Options.Keys;
         if (!_holder.Queue.Span.SequenceEqual(keys.Start.Span)) _holder = (keys.Start, FindExclusiveHolder(keys, index));
-        return _holder.Key is { } holder && !holder.AsSpan().StartsWith(owner);
+        return _holder.Key is { } holder && !holder.AsSpan().StartsWith(prefix.Span);
     }
 
     /// <summary>Defers a watch during the batch of changes that begins at a revision, unless the watch is deferred already.</summary>
@@ -57,7 +57,7 @@ internal sealed class DeferredLockWatches
 
     public void Remove(Watch watch)
     {
-        if (watch.LockOwner is not null && _watches.Remove(watch, out var node)) _byAge.Remove(node);
+        if (watch.WaiterPrefix is not null && _watches.Remove(watch, out var node)) _byAge.Remove(node);
     }
 
     /// <summary>Ends the matching of a batch of changes, after which a lock may have another holder.</summary>

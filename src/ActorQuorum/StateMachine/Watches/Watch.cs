@@ -2,6 +2,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Locks;
 using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.StateMachine.Mvcc;
+using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Watches;
 
@@ -50,14 +51,20 @@ internal sealed class Watch : IDisposable
     {
         (_hub, Options, _startRevision) = (hub, options, from);
         NextRevision = from > 0 ? from : (now ?? hub.Source.History.Revision) + 1;
-        LockOwner = LockWatchRange.FindOwner(options.Keys);
         _wasCompacted = NextRevision < hub.Source.Compacted.Watermark.For(options.Keys);
     }
 
     public WatchOptions Options { get; }
 
-    /// <summary>For a watch on a lock's queue, the prefix of its own waiters' keys. See <see cref="DeferredLockWatches"/>.</summary>
-    public byte[]? LockOwner { get; }
+    /// <summary>
+    /// For a watch on a lock's queue, the prefix of its own waiters' keys (see <see cref="DeferredLockWatches"/>). A prefix that belongs to
+    /// another range is ignored, so that the timing of events reveals nothing about keys that the client may not read.
+    /// </summary>
+    public ByteString? WaiterPrefix
+    {
+        get;
+        init => field = value is { IsEmpty: false } && IsQueueOf(LockWaiter.GetName(value)) ? value : null;
+    }
 
     /// <summary>The next revision to read. All changes before it were read.</summary>
     public long NextRevision { get; internal set; }
@@ -224,5 +231,11 @@ internal sealed class Watch : IDisposable
             changes.Clear();
             return WatchState.Behind;
         }
+    }
+
+    private bool IsQueueOf(ByteString lockName)
+    {
+        var queue = LockQueueScanner.GetKeys(lockName);
+        return Options.Keys.Start.Span.SequenceEqual(queue.Start.Span) && Options.Keys.RangeEnd.Span.SequenceEqual(queue.RangeEnd.Span);
     }
 }

@@ -3,6 +3,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Mvcc;
+using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Watches;
 
@@ -89,11 +90,12 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// <param name="from">The first revision, which can be in the future, or 0 to start at the next revision.</param>
     /// <param name="onReady">Called on any thread when a waiting watch has something to read. It must not block.</param>
     /// <param name="now">The revision at which the client asked for the watch, if that was before this call.</param>
-    public Watch Open(WatchOptions options, long from, Action onReady, long? now = null)
+    /// <param name="waiterPrefix">See <see cref="Watch.WaiterPrefix"/>.</param>
+    public Watch Open(WatchOptions options, long from, Action onReady, long? now = null, ByteString? waiterPrefix = null)
     {
         // Count the watch before reading the revision, so that a concurrent compaction keeps the recent history.
         Interlocked.Increment(ref _count);
-        var watch = new Watch(this, options, from, now) { OnReady = onReady };
+        var watch = new Watch(this, options, from, now) { OnReady = onReady, WaiterPrefix = waiterPrefix };
         lock (_gate) _groups.Add(watch);
         OnOpened?.Invoke();
         return watch;

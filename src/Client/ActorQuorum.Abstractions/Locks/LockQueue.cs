@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
@@ -17,7 +16,7 @@ namespace ActorQuorum.Locks;
 /// <item>Otherwise the waiter follows the queue's <see cref="LockQueueWatch"/>, and holds the lock once enough of those keys are deleted.
 /// That needs no further read, because a new key can only join behind it. A handover therefore takes one commit: the release.</item>
 /// </list>
-/// To avoid a thundering herd, a node defers a release for all but the next holder (<see cref="LockWatchRange"/>). A waiter far back
+/// To avoid a thundering herd, a node defers a release for all but the next holder (<see cref="LockWaiter.WatchQueue"/>). A waiter far back
 /// in the queue also first watches only its own key and, for each slot, one key ahead of it. When any of them is deleted, it reads its
 /// position again, and is then usually near enough to the head for step 3. With many slots, it learns of those keys from the queue's watch.
 /// </remarks>
@@ -152,8 +151,8 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
 
     private async Task WaitForDeleteAsync(ByteString key, long afterRevision, CancellationToken cancellationToken)
     {
-        var interval = new KeyInterval(key.Memory, default);
-        await foreach (var changes in store.WatchAsync(interval, afterRevision + 1, WatchKind.Lock, cancellationToken).AnyContext())
+        var watch = new StoreWatchRequest(new(key.Memory, default), afterRevision + 1) { Kind = WatchKind.Lock };
+        await foreach (var changes in store.WatchAsync(watch, cancellationToken).AnyContext())
             if (LockWaiterKey.HasLeft(changes.Changes[0])) return;
     }
 }

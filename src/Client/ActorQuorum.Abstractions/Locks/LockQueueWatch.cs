@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -19,7 +18,7 @@ namespace ActorQuorum.Locks;
 /// <para>The watch stays open for a short time after its last waiter, because a process that has just held a contended lock often waits
 /// for it again. Callers of the public methods must hold <c>gate</c>.</para>
 /// </remarks>
-internal sealed class LockQueueWatch(QuorumStore store, KeyInterval keys, long afterRevision, Lock gate, Action<LockQueueWatch> onClosed)
+internal sealed class LockQueueWatch(QuorumStore store, LockWaiter first, long afterRevision, Lock gate, Action<LockQueueWatch> onClosed)
     : IDisposable
 {
     /// <summary>How long a watch without waiters stays open.</summary>
@@ -90,7 +89,7 @@ internal sealed class LockQueueWatch(QuorumStore store, KeyInterval keys, long a
         Exception error = CreateClosedError();
         try
         {
-            await foreach (var changes in store.WatchAsync(keys, _knownAfter + 1, WatchKind.Lock, _stop.Token).AnyContext())
+            await foreach (var changes in store.WatchAsync(first.WatchQueue(_knownAfter + 1), _stop.Token).AnyContext())
             {
                 if (!changes.Changes.Any(LockWaiterKey.HasLeft)) continue;
                 ByteString[] left = [.. changes.Changes.Where(LockWaiterKey.HasLeft).Select(change => change.Key.ToByteString())];

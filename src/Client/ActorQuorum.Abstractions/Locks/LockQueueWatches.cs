@@ -41,10 +41,10 @@ internal sealed class LockQueueWatches(QuorumStore store) : IDisposable
 
     private LockQueueWatch GetWatch(LockWaiter waiter, long afterRevision)
     {
-        var owner = LockWatchRange.GetOwner(waiter);
+        var owner = waiter.Prefix;
         if (_watches.TryGetValue(owner, out var watch) && watch.Covers(afterRevision)) return watch;
         watch?.Dispose();
-        watch = _watches[owner] = new(store, LockWatchRange.Create(waiter), afterRevision, _gate, closed => Forget(owner, closed));
+        watch = _watches[owner] = new(store, waiter, afterRevision, _gate, closed => Forget(owner, closed));
         watch.Start();
         return watch;
     }

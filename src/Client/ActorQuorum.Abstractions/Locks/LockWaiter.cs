@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
@@ -22,6 +23,15 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     private const byte Separator = (byte)'/';
 
     public LockSharing Sharing { get; init; } = LockSharing.Exclusive;
+
+    /// <summary>NAME/LEASE, the start that <see cref="Key"/> shares with all keys of the same lease in the queue.</summary>
+    public ByteString Prefix => Key.Span.LastIndexOf((byte)'-') is var dash && dash > Name.Length + 1
+        ? UnsafeByteOperations.UnsafeWrap(Key.Memory[..dash])
+        : Key;
+
+    /// <summary>Returns the name of the lock that a <see cref="Prefix"/> belongs to.</summary>
+    public static ByteString GetName(ByteString prefix) =>
+        UnsafeByteOperations.UnsafeWrap(prefix.Memory[..Math.Max(0, prefix.Span.LastIndexOf(Separator))]);
 
     /// <summary>
     /// Builds the key NAME/LEASE, with the lease ID in hexadecimal. This matches etcd's Go client, so both can compete for the same lock.
@@ -122,6 +132,10 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
         request.LockName = Name;
         return request;
     }
+
+    /// <summary>Watches the keys that leave the queue, for all waiters that have this waiter's lease.</summary>
+    public StoreWatchRequest WatchQueue(long fromRevision) =>
+        new(LockQueueScanner.GetKeys(Name), fromRevision) { Kind = WatchKind.Lock, WaiterPrefix = Prefix };
 
     /// <summary>Whether a response starts with this waiter's key, which proves that the waiter was still in the queue.</summary>
     public bool IsFirstKeyOf(RangeResponse response) =>

@@ -1,5 +1,3 @@
-using ActorQuorum.Commands;
-
 namespace ActorQuorum.Stores;
 
 /// <summary>Implemented by the TestKit's scheduling context, which observes the calls of a simulated application.</summary>
@@ -34,10 +32,6 @@ internal abstract class GatewayDecorator(IStoreGateway inner) : IStoreGateway
     public virtual Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         inner.QueryAsync(query, consistency, cancellationToken);
 
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        WatchAsync(keys, fromRevision, WatchKind.Ordinary, cancellationToken);
-
-    public virtual IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
-        inner.WatchAsync(keys, fromRevision, kind, cancellationToken);
+    public virtual IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+        inner.WatchAsync(watch, cancellationToken);
 }

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
+using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
+using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
 
@@ -22,11 +24,22 @@ internal enum WatchKind
     FailFast,
 }
 
+/// <summary>Asks for the changes to keys, starting at a revision. Revision 0 selects only changes made after the call.</summary>
+internal readonly record struct StoreWatchRequest(KeyInterval Keys, long FromRevision)
+{
+    public WatchKind Kind { get; init; }
+
+    /// <summary>
+    /// For a watch on a lock's queue, the <see cref="LockWaiter.Prefix"/> of the caller's waiters. With it, a node wakes only the next
+    /// holder of the lock instead of every waiting process.
+    /// </summary>
+    public ByteString? WaiterPrefix { get; init; }
+}
+
 /// <summary>A node or a client that can watch keys.</summary>
 internal interface IWatchSource
 {
-    /// <summary>Watches keys starting at a revision. Revision 0 selects only changes made after this call.</summary>
-    IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken);
+    IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken);
 }
 
 /// <summary>
@@ -80,10 +93,6 @@ internal interface IStoreGateway : IWatchSource
 
     /// <summary>Sends a read, with the results and errors of <see cref="IQuorumNode.QueryAsync"/>.</summary>
     Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken);
-
-    /// <inheritdoc cref="IWatchSource.WatchAsync"/>
-    IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
-        WatchAsync(keys, fromRevision, cancellationToken);
 }
 
 /// <summary>The <see cref="IStoreGateway"/> for a node that is embedded in this process.</summary>
@@ -95,6 +104,9 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
     public long Term => node.Status.Term;
 
     public ulong ClusterId => node.Status.ClusterId;
+
+    private IWatchSource Source => node as IWatchSource ?? node.Status.Origin as IWatchSource
+        ?? throw new NotSupportedException($"{node.GetType().Name} does not support watches: return the Status of a real node");
 
     public static IStoreGateway Create(IQuorumNode node) =>
         SchedulingContext.Ambient is IGatewayObserver observer ? observer.Decorate(new NodeGateway(node)) : new NodeGateway(node);
@@ -115,24 +127,17 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
     public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         node.QueryAsync(query.ToCommand(), consistency, cancellationToken);
 
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        (node as IWatchSource ?? node.Status.Origin as IWatchSource
-            ?? throw new NotSupportedException($"{node.GetType().Name} does not support watches: return the Status of a real node"))
-            .WatchAsync(keys, fromRevision, cancellationToken);
-
-    public IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) => kind == WatchKind.FailFast
-        ? WatchWhileCurrentAsync(keys, fromRevision, cancellationToken)
-        : WatchAsync(keys, fromRevision, cancellationToken);
+    public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+        watch.Kind == WatchKind.FailFast ? WatchWhileCurrentAsync(watch, cancellationToken) : Source.WatchAsync(watch, cancellationToken);
 
     private async IAsyncEnumerable<StoreChanges> WatchWhileCurrentAsync(
-        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+        StoreWatchRequest watch, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var checking = EndWhenBehindAsync(ended);
         try
         {
-            await foreach (var changes in WatchAsync(keys, fromRevision, ended.Token).AnyContext()) yield return changes;
+            await foreach (var changes in Source.WatchAsync(watch, ended.Token).AnyContext()) yield return changes;
         }
         finally
         {

@@ -59,7 +59,8 @@ internal sealed class ListAndWatch(QuorumStore store, KeyInterval keys)
         yield return snapshot;
 
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, clusterChanged);
-        await foreach (var changes in store.WatchAsync(keys, nextRevision, Kind, ended.Token).AnyContext()) yield return changes;
+        var watch = new StoreWatchRequest(keys, nextRevision) { Kind = Kind };
+        await foreach (var changes in store.WatchAsync(watch, ended.Token).AnyContext()) yield return changes;
     }
 
     private static StoreChanges ToSnapshot(StorePage page) =>

@@ -368,7 +368,7 @@ public sealed class QuorumStore
     {
         ArgumentNullException.ThrowIfNull(range);
         ArgumentOutOfRangeException.ThrowIfNegative(fromRevision);
-        return WatchAsync(range.Interval, fromRevision, cancellationToken);
+        return WatchAsync(new StoreWatchRequest(range.Interval, fromRevision), cancellationToken);
     }
 
     /// <summary>Returns a snapshot of all keys of a range, and then each later change exactly once, in revision order.</summary>
@@ -393,12 +393,8 @@ public sealed class QuorumStore
         return new ListAndWatch(this, range.Interval).ReadAsync(cancellationToken);
     }
 
-    internal IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        _gateway.WatchAsync(keys, fromRevision, cancellationToken);
-
-    internal IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
-        _gateway.WatchAsync(keys, fromRevision, kind, cancellationToken);
+    internal IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+        _gateway.WatchAsync(watch, cancellationToken);
 
     private static ByteString Start(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.Start);
 

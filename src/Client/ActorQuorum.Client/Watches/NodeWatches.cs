@@ -52,6 +52,7 @@ internal sealed class NodeWatches
             PrevKv = watch.Details.HasFlag(WatchDetails.PreviousValues),
             Fragment = watch.Details.HasFlag(WatchDetails.Fragments),
             ProgressNotify = true,
+            WaiterPrefix = watch.WaiterPrefix ?? ByteString.Empty,
         };
         if (watch.Details.HasFlag(WatchDetails.NoCreates)) request.Filters.Add(WatchFilters.NoCreate);
         return new() { CreateRequest = request };

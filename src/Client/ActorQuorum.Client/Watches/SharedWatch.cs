@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
+using Google.Protobuf;
 
 namespace ActorQuorum.Client.Watches;
 
@@ -38,6 +39,9 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     public KeyInterval Keys => keys;
 
     public WatchDetails Details { get; init; }
+
+    /// <inheritdoc cref="StoreWatchRequest.WaiterPrefix"/>
+    public ByteString? WaiterPrefix { get; init; }
 
     /// <summary>
     /// Identifies the cluster history that the watch's revisions belong to. The watch fails if that cluster is replaced or rolled back.

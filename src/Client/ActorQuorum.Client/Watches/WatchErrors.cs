@@ -1,5 +1,4 @@
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using Grpc.Core;
@@ -12,7 +11,7 @@ namespace ActorQuorum.Client.Watches;
 /// </summary>
 internal static class WatchErrors
 {
-    public static QuorumException Rejected(Endpoint endpoint, KeyInterval keys, string reason, Exception? cause)
+    public static QuorumException Rejected(Endpoint endpoint, SharedWatch watch, string reason, Exception? cause)
     {
         if (EtcdErrors.Read(reason) == ErrorCode.TooManyRequests)
         {
@@ -23,7 +22,7 @@ internal static class WatchErrors
         }
 
         cause ??= new CallFailedException(CallFailure.Rejected, reason) { Address = endpoint.Address };
-        var needed = LockWatchRange.FindName(keys) is { } lockName ? LockWaiter.AllKeys(lockName) : keys;
+        var needed = watch.WaiterPrefix is { } prefix ? LockWaiter.AllKeys(LockWaiter.GetName(prefix)) : watch.Keys;
         var explained = AuthErrorMessages.Explain(reason, endpoint.Login?.Name, $"watch {AuthErrorMessages.Describe(needed)}");
         return new(QuorumError.Refused, $"{endpoint.Address}: {explained}", cause);
     }

@@ -4,6 +4,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
+using Google.Protobuf;
 
 namespace ActorQuorum.Client.Watches;
 
@@ -27,14 +28,15 @@ internal sealed class WatchMultiplexer(Session session, WatchBuffers buffers)
     public TimeSpan ReconnectTimeout { get; init; } = Timeout.InfiniteTimeSpan;
 
     public async IAsyncEnumerable<StoreChanges> ReadAsync(
-        KeyInterval keys, long fromRevision, WatchKind kind, StartRevisions startRevisions,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
+        StoreWatchRequest request, StartRevisions startRevisions, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        var (keys, fromRevision) = request;
         ThrowIfTooLong(keys);
 
         // Resolve "now" to a revision first, so that the watch can resume on another node even before its first event.
         if (fromRevision == 0) fromRevision = await startRevisions.ReadAsync(keys).WaitAsync(cancellationToken).AnyContext() + 1;
-        var watch = Open(keys, fromRevision, kind, kind == WatchKind.Lock ? WatchDetails.NoCreates : WatchDetails.PreviousValues);
+        var details = request.Kind == WatchKind.Lock ? WatchDetails.NoCreates : WatchDetails.PreviousValues;
+        var watch = Open(keys, fromRevision, request.Kind, details, request.WaiterPrefix);
         try
         {
             while (true)
@@ -93,7 +95,7 @@ internal sealed class WatchMultiplexer(Session session, WatchBuffers buffers)
     private static StoreChange ToChange(Event change) =>
         new(change.Kv.Key.Memory, change.Type == Event.Types.EventType.Delete ? null : change.Kv.ToEntry(), change.PrevKv?.ToEntry());
 
-    private SharedWatch Open(KeyInterval keys, long fromRevision, WatchKind kind, WatchDetails details)
+    private SharedWatch Open(KeyInterval keys, long fromRevision, WatchKind kind, WatchDetails details, ByteString? waiterPrefix = null)
     {
         lock (buffers.Gate)
         {
@@ -104,7 +106,10 @@ internal sealed class WatchMultiplexer(Session session, WatchBuffers buffers)
                 _ => _nextOrdinary = (_nextOrdinary + 1) % OrdinaryStreams,
             };
             var stream = _streams[streamIndex] = _streams[streamIndex]?.Newest ?? new(session, buffers, kind, ReconnectTimeout);
-            var watch = new SharedWatch(keys, fromRevision, stream) { Details = details, Epoch = session.Home.Epoch };
+            var watch = new SharedWatch(keys, fromRevision, stream)
+            {
+                Details = details, WaiterPrefix = waiterPrefix, Epoch = session.Home.Epoch,
+            };
             stream.Add(watch);
             return watch;
         }

@@ -312,7 +312,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
 
             Fail(watch, response.CompactRevision > 0
                 ? WatchProtocol.Compacted(watch.NextRevision, response)
-                : WatchErrors.Rejected(endpoint, watch.Keys, reason, cause: null));
+                : WatchErrors.Rejected(endpoint, watch, reason, cause: null));
         }
         else if (response.Created)
         {
@@ -379,7 +379,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         else if (error is RpcException ended && WatchProtocol.FindPermanentRejection(endpoint, ended) is { } rejection)
         {
             if (ended.StatusCode == StatusCode.DataLoss && _watches.Count > 1) Bisect();
-            else FailAll(watch => WatchErrors.Rejected(endpoint, watch.Keys, rejection.Message, rejection));
+            else FailAll(watch => WatchErrors.Rejected(endpoint, watch, rejection.Message, rejection));
         }
 
         else if (kind == WatchKind.FailFast)

@@ -86,7 +86,7 @@ internal sealed class RaftLeadership(IEmbeddedNode node, string derivedName, ILo
                         derivedName);
                 }
 
-                await _store.WatchAsync(LockQueueScanner.GetKeys(_name), revision + 1, cancellationToken)
+                await _store.WatchAsync(new StoreWatchRequest(LockQueueScanner.GetKeys(_name), revision + 1), cancellationToken)
                     .AnyAsync(cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e) when (e is QuorumException or CompactedException)

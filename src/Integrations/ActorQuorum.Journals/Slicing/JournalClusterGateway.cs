@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
@@ -51,8 +50,8 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
     public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         SendAsync(isMapped ? AddRoutedFlag(query) : query, consistency, cancellationToken);
 
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        Inner.WatchAsync(keys, fromRevision, cancellationToken);
+    public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+        Inner.WatchAsync(watch, cancellationToken);
 
     private static StoreRequest AddRoutedFlag(StoreRequest query) =>
         new(query.Kind, [.. s_routedFlag, .. query.Message.Span]) { Caller = query.Caller };

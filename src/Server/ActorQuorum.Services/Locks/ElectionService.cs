@@ -100,7 +100,7 @@ internal sealed class ElectionService(
 
         // If a candidate leads, watch only its key. Otherwise watch all keys of the election, to notice the first candidate.
         var keys = isCandidate ? new KeyInterval(key!.Memory, default) : LockWaiter.AllKeys(name);
-        await foreach (var changes in store.WatchAsync(keys, revision + 1, token))
+        await foreach (var changes in store.WatchAsync(new StoreWatchRequest(keys, revision + 1), token))
         {
             access.CheckStream(user, keys);
             if (key is null) return;

@@ -137,7 +137,7 @@ internal sealed class WatchStream : IDisposable
     private async ValueTask CreateAsync(WatchCreateRequest request)
     {
         KeyInterval keys = new(request.Key.IsEmpty ? s_lowestKey : request.Key.Memory, request.RangeEnd.Memory);
-        var sizeBytes = WatchBytes + keys.Start.Length + keys.RangeEnd.Length;
+        var sizeBytes = WatchBytes + keys.Start.Length + keys.RangeEnd.Length + request.WaiterPrefix.Length;
         var reason = Validate(request, keys);
         if (reason is null && !_options.WatchMemory.TryReserve(sizeBytes)) reason = ErrorTable.TooManyRequests.Detail;
         if (reason is not null)
@@ -162,7 +162,8 @@ internal sealed class WatchStream : IDisposable
             SkipsDeletes = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Nodelete),
         };
         watch.Read = () => ReadAsync(watch);
-        watch.Changes = _hub.Open(options, request.StartRevision, () => _work.Writer.TryWrite(watch.Read));
+        watch.Changes = _hub.Open(
+            options, request.StartRevision, () => _work.Writer.TryWrite(watch.Read), waiterPrefix: request.WaiterPrefix);
         _watches.Add(watch.Id, watch);
         if (watch.WantsProgress) StartProgressTimer();
 

@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.JournalFormats;
@@ -140,7 +139,7 @@ internal sealed class ClusterSet
         public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             connect().QueryAsync(query, consistency, cancellationToken);
 
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-            connect().WatchAsync(keys, fromRevision, cancellationToken);
+        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+            connect().WatchAsync(watch with { Kind = WatchKind.Ordinary }, cancellationToken);
     }
 }

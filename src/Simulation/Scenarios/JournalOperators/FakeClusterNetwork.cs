@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
@@ -81,10 +80,10 @@ internal sealed class FakeClusterNetwork(SplitMix64 random)
 
         /// <summary>Reports any new revision, without events, because journal queries use a watch only as a signal to read again.</summary>
         public async IAsyncEnumerable<StoreChanges> WatchAsync(
-            KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+            StoreWatchRequest watch, [EnumeratorCancellation] CancellationToken cancellationToken)
         {
             do await Task.Delay(s_watchPeriod, Scheduler.Time, cancellationToken).AnyContext();
-            while (Cluster.Revision < fromRevision);
+            while (Cluster.Revision < watch.FromRevision);
             yield return new(Cluster.Revision, []);
         }
     }

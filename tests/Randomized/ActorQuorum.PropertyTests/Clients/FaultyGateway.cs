@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.PropertyTests.Clients;
@@ -43,8 +42,8 @@ internal sealed class FaultyGateway(IStoreGateway inner, TimeProvider time) : IS
             ? await inner.QueryAsync(query, consistency, cancellationToken)
             : throw new QuorumException(QuorumError.TimedOut, "no answer");
 
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        inner.WatchAsync(keys, fromRevision, cancellationToken);
+    public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+        inner.WatchAsync(watch, cancellationToken);
 
     private RequestFault? TakeFault() => Fault == RequestFault.Stuck || RequestsBeforeFault-- == 0 ? Fault : null;
 

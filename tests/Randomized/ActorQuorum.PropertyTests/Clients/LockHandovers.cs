@@ -168,10 +168,10 @@ internal sealed class LockHandovers(Random random, QuorumStore store, string nam
             inner.QueryAsync(query, consistency, cancellationToken);
 
         public async IAsyncEnumerable<StoreChanges> WatchAsync(
-            KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+            StoreWatchRequest watch, [EnumeratorCancellation] CancellationToken cancellationToken)
         {
             await LagAsync(cancellationToken);
-            await foreach (var changes in inner.WatchAsync(keys, fromRevision, cancellationToken))
+            await foreach (var changes in inner.WatchAsync(watch, cancellationToken))
             {
                 await LagAsync(cancellationToken);
                 if (!IsHealthy && random.OneIn(20))

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.PropertyTests.JournalReaders;
 using ActorQuorum.Stores;
@@ -62,13 +61,13 @@ internal sealed class MapWatchProperties(Random random)
         }
 
         public async IAsyncEnumerable<StoreChanges> WatchAsync(
-            KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+            StoreWatchRequest watch, [EnumeratorCancellation] CancellationToken cancellationToken)
         {
             test._watches++;
             try
             {
-                while (test._site[name].Revision < fromRevision) await VirtualTime.PassAsync(0.2, cancellationToken);
-                yield return new(fromRevision, []);
+                while (test._site[name].Revision < watch.FromRevision) await VirtualTime.PassAsync(0.2, cancellationToken);
+                yield return new(watch.FromRevision, []);
             }
             finally
             {

@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
@@ -86,7 +85,7 @@ internal sealed class ProjectionRebalanceProperties(Random random, QuorumStore s
         public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             inner.QueryAsync(query, consistency, cancellationToken);
 
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-            inner.WatchAsync(keys, fromRevision, cancellationToken);
+        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+            inner.WatchAsync(watch, cancellationToken);
     }
 }

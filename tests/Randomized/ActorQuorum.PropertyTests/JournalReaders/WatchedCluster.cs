@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Commands;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals;
@@ -93,8 +92,9 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
         }
 
         public async IAsyncEnumerable<StoreChanges> WatchAsync(
-            KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+            StoreWatchRequest watch, [EnumeratorCancellation] CancellationToken cancellationToken)
         {
+            var (keys, fromRevision) = watch;
             await cluster.ArriveAsync(isReader, cancellationToken);
             cluster.Watches++;
             try

@@ -187,7 +187,7 @@ public abstract class ProjectionFixture
             return result with { Payload = merged };
         }
 
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-            inner.WatchAsync(keys, fromRevision, cancellationToken);
+        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+            inner.WatchAsync(watch, cancellationToken);
     }
 }

@@ -84,7 +84,8 @@ public sealed class BusyClientTests
         await using var far = await ServerFixture.StartAsync(leader, "127.0.0.1:0");
         using var client = new QuorumClient(QuorumClientOptions.Parse($"{near.Address},{far.Address};RequestTimeout=60s"));
         var created = await leader.Store.PutAsync("name/1", "").InTime();
-        await using var watch = client.Store.WatchAsync(StoreRange.StartingWith("name/").Interval, created + 1, WatchKind.Lock, default)
+        var request = new StoreWatchRequest(StoreRange.StartingWith("name/").Interval, created + 1) { Kind = WatchKind.Lock };
+        await using var watch = client.Store.WatchAsync(request, default)
             .GetAsyncEnumerator();
         await OverwriteAsync(leader.Store);
 

@@ -33,7 +33,7 @@ public sealed class FailureCauseTests
         await served.AddAliceAsync("own/");
         var store = served.Connect(";User=alice;Password=a").Store;
         var others = StoreRange.StartingWith("other/");
-        var lockQueue = LockWatchRange.Create(new(ByteString.CopyFromUtf8("other"), ByteString.CopyFromUtf8("other/7"), CreateRevision: 1));
+        var waiter = new LockWaiter(ByteString.CopyFromUtf8("other"), ByteString.CopyFromUtf8("other/7"), CreateRevision: 1);
 
         // The watch that is permitted shares the read of its first revision with one that is not.
         var denied = store.WatchAsync(others).FirstAsync().AsTask();
@@ -44,7 +44,7 @@ public sealed class FailureCauseTests
             (store.RangeAsync(others), "read the prefix 'other/'"),
             (store.CompareAndSetAsync("other/1", 0, ""), "do all of this: write 'other/1', read 'other/1'"),
             (store.WatchAsync(others, fromRevision: 1).FirstAsync().AsTask(), "watch the prefix 'other/'"),
-            (store.WatchAsync(lockQueue, fromRevision: 1, WatchKind.Lock, default).FirstAsync().AsTask(), "watch the prefix 'other/'"),
+            (store.WatchAsync(waiter.WatchQueue(fromRevision: 1), default).FirstAsync().AsTask(), "watch the prefix 'other/'"),
             (denied, "read 'other/'"),
         ];
 

@@ -66,10 +66,10 @@ public sealed class KeysOnlyWithoutLeaseTests
         public async Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             OmitLeases(query, await node.QueryAsync(query, consistency, cancellationToken));
 
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken)
+        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken)
         {
             Watched.TrySetResult();
-            return node.WatchAsync(keys, fromRevision, cancellationToken);
+            return node.WatchAsync(watch, cancellationToken);
         }
 
         private static CommandResult OmitLeases(StoreRequest request, CommandResult result)

@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Copies;
 using ActorQuorum.Stores;
 
@@ -141,7 +140,7 @@ public sealed class LocalCopyTests
             return inner.QueryAsync(query, consistency, cancellationToken);
         }
 
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-            inner.WatchAsync(keys, fromRevision, cancellationToken);
+        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+            inner.WatchAsync(watch, cancellationToken);
     }
 }

@@ -1,6 +1,7 @@
 using ActorQuorum.DistributedLock;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
+using Google.Protobuf;
 using Medallion.Threading;
 
 namespace ActorQuorum.Server.Tests.Clients;
@@ -18,9 +19,47 @@ public sealed class SharedLockTests
         await served.Store.PutAsync("name/2", "new").InTime();
         await served.Store.DeleteAsync("name/1").InTime();
 
-        var watch = served.Connect().Store.WatchAsync(StoreRange.StartingWith("name/").Interval, first, WatchKind.Lock, default);
+        var request = new StoreWatchRequest(StoreRange.StartingWith("name/").Interval, first) { Kind = WatchKind.Lock };
+        var watch = served.Connect().Store.WatchAsync(request, default);
 
         (await watch.Take(2).Select(changes => changes.Revision).ToListAsync().AsTask().InTime()).ShouldBe([first + 1, first + 3]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_waiter_learns_of_releases_that_cannot_admit_it_only_when_its_own_key_leaves(bool isRemote)
+    {
+        await using var served = await ServedNode.StartAsync();
+        var name = ByteString.CopyFromUtf8("name");
+        List<LockWaiter> queue = [];
+        while (queue.Count < 8)
+        {
+            var lease = await served.Store.Leases.GrantAsync(TimeSpan.FromHours(1), id: queue.Count + 1).InTime();
+            var key = LockWaiter.CreateKey(name, lease);
+            queue.Add(new(name, key, await served.Store.PutAsync(key.ToStringUtf8(), "", lease).InTime()));
+        }
+
+        var store = isRemote ? served.Connect().Store : served.Store;
+        var start = await served.Store.PutAsync(queue[^1].Key.ToStringUtf8(), "overwritten", lease: queue.Count).InTime();
+        await using var watch = store.WatchAsync(queue[^1].WatchQueue(start), default).GetAsyncEnumerator();
+        (await watch.MoveNextAsync().AsTask().InTime()).ShouldBeTrue();
+
+        // A watch that is not waiting yet receives a release at once, so try several.
+        long? deferred = null;
+        Task<bool> next = null!;
+        for (var i = 0; deferred is null && i < queue.Count - 2; i++)
+        {
+            next = watch.MoveNextAsync().AsTask();
+            await served.Store.DeleteAsync(queue[i].Key.ToStringUtf8()).InTime();
+            await ((Task)next).WaitAsync(TimeSpan.FromMilliseconds(300)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!next.IsCompleted) deferred = start + 1 + i;
+        }
+
+        deferred.ShouldNotBeNull();
+        await served.Store.DeleteAsync(queue[^1].Key.ToStringUtf8()).InTime();
+        (await next.InTime()).ShouldBeTrue();
+        watch.Current.Revision.ShouldBe(deferred.Value);
     }
 
     /// <summary>After each step, the holders are exactly those of a fair queue.</summary>

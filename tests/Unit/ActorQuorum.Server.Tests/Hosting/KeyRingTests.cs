@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.AspNetCore.DataProtection;
-using ActorQuorum.Commands;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
 using Microsoft.AspNetCore.Builder;
@@ -177,7 +176,7 @@ public sealed class KeyRingTests
         public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
             new TaskCompletionSource<CommandResult>().Task.WaitAsync(cancellationToken);
 
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
             throw new NotSupportedException("The copy never loads.");
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Commands;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
 using Microsoft.AspNetCore.Builder;
@@ -186,8 +185,7 @@ public sealed class SettingsTests
 
     private sealed class SilentWatches(QuorumNode node) : GatewayDecorator(new NodeGateway(node))
     {
-        public override IAsyncEnumerable<StoreChanges> WatchAsync(
-            KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
-            base.WatchAsync(StoreRange.StartingWith("nothing/").Interval, fromRevision, kind, cancellationToken);
+        public override IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+            base.WatchAsync(watch with { Keys = StoreRange.StartingWith("nothing/").Interval }, cancellationToken);
     }
 }

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Stores;
 
@@ -35,7 +34,7 @@ public sealed class RequestQueueTests : IStoreGateway
     Task<CommandResult> IStoreGateway.QueryAsync(
         StoreRequest query, Consistency consistency, CancellationToken cancellationToken) => Hold(false);
 
-    IAsyncEnumerable<StoreChanges> IWatchSource.WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+    IAsyncEnumerable<StoreChanges> IWatchSource.WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
     private Task<CommandResult> Hold(bool isWrite)

@@ -24,7 +24,7 @@ internal sealed class FakeLeaseGateway(Func<CommandKind, bool, bool> answers) : 
     public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         ProposeAsync(query, cancellationToken);
 
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+    public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
     private CommandResult? Answer(StoreRequest request, bool avoidsPool) =>

@@ -34,14 +34,14 @@ internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
         SendAsync(query, () => inner.QueryAsync(query, consistency, cancellationToken), cancellationToken);
 
     public async IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+        StoreWatchRequest watch, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         StartedWatches++;
         OpenWatches++;
         try
         {
             if (BeforeWatchAsync is not null) await BeforeWatchAsync(cancellationToken);
-            await foreach (var changes in inner.WatchAsync(keys, fromRevision, cancellationToken))
+            await foreach (var changes in inner.WatchAsync(watch, cancellationToken))
             {
                 WatchedRevisions++;
                 yield return changes;

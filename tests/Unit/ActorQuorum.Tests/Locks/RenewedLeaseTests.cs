@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
@@ -139,7 +138,7 @@ public sealed class RenewedLeaseTests
             return KeepAlive();
         }
 
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
     }
 }

@@ -31,8 +31,8 @@ internal sealed class UnreliableGateway(IQuorumNode node) : IStoreGateway
         return _gateway.QueryAsync(query, consistency, cancellationToken);
     }
 
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        AreWatchesSilent ? SilentAsync(cancellationToken) : _gateway.WatchAsync(keys, fromRevision, cancellationToken);
+    public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
+        AreWatchesSilent ? SilentAsync(cancellationToken) : _gateway.WatchAsync(watch, cancellationToken);
 
     private static async IAsyncEnumerable<StoreChanges> SilentAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {

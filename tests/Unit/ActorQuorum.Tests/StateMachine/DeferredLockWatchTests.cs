@@ -6,6 +6,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.Stores;
 using ActorQuorum.Tests.Lsm;
 using ActorQuorum.Tests.Values;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
@@ -144,6 +145,23 @@ public sealed class DeferredLockWatchTests
         _woken.ShouldBe([2]);
     }
 
+    [Theory]
+    [InlineData("name/g", "")]
+    [InlineData("name/g", "other/4")]
+    [InlineData("name/g", "4")]
+    [InlineData("name/2", "name/4")]
+    [InlineData("name/g\04", "")]
+    public void A_release_wakes_a_watch_that_names_no_waiter_of_exactly_its_range(string rangeEnd, string prefix)
+    {
+        var queue = JoinAll();
+        var watch = Wait(lease: 4, new(new(Bytes("name/-").Memory, Bytes(rangeEnd).Memory), 0) { WaiterPrefix = Bytes(prefix) });
+
+        Leave(queue[0]);
+
+        _woken.ShouldBe([4]);
+        Read(watch).ShouldBe([queue[0].Key.ToStringUtf8()]);
+    }
+
     private static List<string> Read(Watch watch)
     {
         List<KeyVersion> changes = [];
@@ -160,10 +178,12 @@ public sealed class DeferredLockWatchTests
         return new(Bytes("name"), key, _store.View.Revision);
     }
 
-    private Watch Wait(LockWaiter waiter)
+    private Watch Wait(LockWaiter waiter) => Wait(waiter.Key["name/".Length] - '0', waiter.WatchQueue(fromRevision: 0));
+
+    private Watch Wait(long lease, StoreWatchRequest request)
     {
-        var lease = waiter.Key["name/".Length] - '0';
-        var watch = _store.Watches.Open(new(LockWatchRange.Create(waiter)) { SkipsCreates = true }, from: 0, () => _woken.Add(lease));
+        var watch = _store.Watches.Open(
+            new(request.Keys) { SkipsCreates = true }, from: 0, () => _woken.Add(lease), waiterPrefix: request.WaiterPrefix);
         watch.TryWait().ShouldBeTrue();
         return watch;
     }

@@ -99,7 +99,7 @@ public sealed class RevisionGapTests
     public async Task An_embedded_watch_from_now_continues_across_the_gap()
     {
         var changes = StoreWatch.ReadAsync(
-            _store.Watches, new(s_key.Memory, default), fromRevision: 0, currentRevision: 4, CancellationToken.None);
+            _store.Watches, new(new(s_key.Memory, default), FromRevision: 0), currentRevision: 4, CancellationToken.None);
         Skip(100);
         Put();
 

@@ -72,7 +72,7 @@ public sealed class ValueBudgetTests
         fixture.Store.Watches.MaxLoadedBytes = 999;
 
         var changes = StoreWatch.ReadAsync(
-            fixture.Store.Watches, StoreRange.All.Interval, fromRevision: 2, currentRevision: 0, CancellationToken.None);
+            fixture.Store.Watches, new(StoreRange.All.Interval, FromRevision: 2), currentRevision: 0, CancellationToken.None);
 
         var refused = await Should.ThrowAsync<QuorumException>(() => changes.FirstAsync().AsTask().InTime());
         refused.Error.ShouldBe(QuorumError.TooLarge);

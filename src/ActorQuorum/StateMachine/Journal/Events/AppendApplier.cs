@@ -4,7 +4,6 @@ using ActorQuorum.Core;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Lsm;
-using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine.Journal;

@@ -1,7 +1,6 @@
 using ActorQuorum.Core;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.StateMachine.Lsm;
-using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Journal;
 

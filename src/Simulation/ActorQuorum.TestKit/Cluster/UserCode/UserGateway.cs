@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
@@ -22,11 +21,10 @@ internal sealed class UserGateway(IStoreGateway inner, UserProcess owner) : Gate
         return owner.Calls.Track(query.ToCommand(), kind, () => base.QueryAsync(query, consistency, cancellationToken));
     }
 
-    public override IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken)
+    public override IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return owner.Calls.Track(keys, fromRevision, () => base.WatchAsync(keys, fromRevision, kind, cancellationToken));
+        return owner.Calls.Track(watch.Keys, watch.FromRevision, () => base.WatchAsync(watch, cancellationToken));
     }
 
     private void CheckOwner()

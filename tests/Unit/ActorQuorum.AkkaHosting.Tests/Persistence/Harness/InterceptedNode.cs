@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Commands;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting.Tests.Persistence;
@@ -36,13 +35,13 @@ internal sealed class InterceptedNode(QuorumNode node) : IQuorumNode, IWatchSour
     }
 
     public async IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+        StoreWatchRequest watch, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref _openWatches);
         try
         {
             await OnWatch();
-            await foreach (var changes in node.Store.WatchAsync(keys, fromRevision, cancellationToken)) yield return changes;
+            await foreach (var changes in node.Store.WatchAsync(watch, cancellationToken)) yield return changes;
         }
         finally
         {

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
@@ -15,7 +14,7 @@ internal sealed class RelayGateway(Func<IStoreGateway> target) : IStoreGateway
         await target().QueryAsync(query, consistency, cancellationToken);
 
     public async IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+        StoreWatchRequest watch, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         target();
         await Task.Delay(TimeSpan.FromMilliseconds(10), Scheduler.Time, cancellationToken);

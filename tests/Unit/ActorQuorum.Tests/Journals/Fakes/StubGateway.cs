@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.Journals.Fakes;
@@ -13,6 +12,6 @@ internal sealed class StubGateway(Func<Task<CommandResult>> answer) : IStoreGate
     public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
         answer();
 
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+    public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 }
