@@ -3,12 +3,17 @@ using ActorQuorum.Actors.Processors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks;
 using ActorQuorum.BackgroundTasks.Alarms;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Deduplication;
+using ActorQuorum.StateMachine.Processors;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors;
@@ -29,20 +34,35 @@ internal sealed class ElectionActor(
     ActorHost host, Replica replica, RaftCore core, Func<bool> hasWaiters, HandlerThread? handlers = null)
     : TurnActor(host, replica.Options.Limits.TurnMessages)
 {
+    private readonly ReplicaView _view = replica.View;
+    private readonly LimitOptions _limits = replica.Options.Limits;
+    private readonly MemberHealth _health = replica.Health;
+    private readonly ElectionStatus _status = replica.ElectionStatus;
+    private readonly WriteDeduplicator _deduplicator = replica.Store.Retries;
+    private readonly ProcessorSet _processors = replica.Store.Handlers;
+    private readonly ValueStore? _valueStore = replica.View.Values;
+    private readonly IPeers _peers = replica.Peers;
+    private readonly RevisionCheck _revisions = replica.Revisions;
+    private readonly NodeMetrics _metrics = replica.Metrics;
     private readonly ActorHost _host = host;
-    private readonly RaftMessageLogger _messageLogger = new(replica.ElectionLogger, replica.Name, replica.NameOf);
-    private readonly VoteEligibilityLogger _voteStatusLogger = new(replica.ElectionLogger, replica.Name, replica.NameOf);
-    private readonly RoleChangeLogger _roleLogger = new(replica.ElectionLogger, replica.Name, replica.NameOf);
-    private readonly StorageHealthMonitor _health = new(replica);
-    private readonly HeartbeatRevisionStamper _revisionStamper = new(replica, core);
-    private readonly ForeignClusterMonitor _foreignClusters = new(host, replica, core);
-    private readonly ForkGuard _forks = new(replica, core);
-    private readonly ReplicationLagMonitor _lag = new(replica);
-    private readonly FollowerDiskSpaceGuard _diskSpaceGuard = new(host, replica);
-    private readonly LeaderEligibility _eligibility = new(replica);
-    private readonly PriorityLeadershipTransfer _priorities = new(replica, core);
-    private readonly DiscardCommandTracker _discardCommands = new(host, replica, core);
-    private readonly EntryReader _reader = new(host, replica);
+    private readonly RaftMessageLogger _messageLogger = new(replica.ElectionLogger, replica.View.Name, replica.View.NameOf);
+    private readonly VoteEligibilityLogger _voteStatusLogger = new(replica.ElectionLogger, replica.View.Name, replica.View.NameOf);
+    private readonly RoleChangeLogger _roleLogger = new(replica.ElectionLogger, replica.View.Name, replica.View.NameOf);
+    private readonly StorageHealthMonitor _storageHealth = new(
+        replica.View, replica.OriginStamp, replica.ReplaceDirectory, replica.Problems, replica.Logger);
+    private readonly HeartbeatRevisionStamper _revisionStamper = new(replica.View, replica.Options.Election, replica.Revisions, core);
+    private readonly ForeignClusterMonitor _foreignClusters = new(
+        host, replica.View, replica.Options, replica.PermanentStop, replica.Problems, core);
+    private readonly ForkGuard _forks = new(
+        replica.View, replica.Options, replica.Snapshots, replica.Revisions, replica.PermanentStop, replica.Logger, core);
+    private readonly ReplicationLagMonitor _lag = new(replica.View, replica.Problems);
+    private readonly FollowerDiskSpaceGuard _diskSpaceGuard = new(
+        host, replica.View, replica.Options, replica.Health, replica.ElectionStatus, replica.Disk, replica.Peers, replica.Problems,
+        replica.StorageLogger);
+    private readonly LeaderEligibility _eligibility = new(replica.View, replica.Options.Election, replica.Health, replica.Disk);
+    private readonly PriorityLeadershipTransfer _priorities = new(replica.View, replica.Options.Election, replica.ElectionLogger, core);
+    private readonly DiscardCommandTracker _discardCommands = new(host, replica.View, replica.Storage.DiscardCommands, core);
+    private readonly EntryReader _reader = new(host, replica.View, replica.Options.Limits, replica.Log, replica.StorageLogger);
     private readonly PauseMonitor _pauses = new(
         replica.Options.Election.Heartbeat / ClockActor.TicksPerHeartbeat, replica.Options.Election.Timeout, replica.GetCollectorPauses,
         replica.Metrics.LoopDelaySeconds, replica.Metrics.CollectorPauseSeconds);
@@ -62,18 +82,19 @@ internal sealed class ElectionActor(
 
     /// <summary>Tests whether the network latency to a member is low or unknown.</summary>
     private Func<MemberId, bool> IsNear =>
-        field ??= member => !(replica.Metrics.FindPeer(member)?.MinRoundTrip >= GroupCommitGate.DistantRoundTrip);
+        field ??= member => !(_metrics.FindPeer(member)?.MinRoundTrip >= GroupCommitGate.DistantRoundTrip);
 
     /// <summary>
     /// Holds proposals back while processors (the user's command handlers) run on the leader. Null if the node has no handler thread.
     /// </summary>
-    private ProcessorGate? Gate => handlers is null ? null : field ??= new(_host, replica, core, handlers, Append);
+    private ProcessorGate? Gate => handlers is null ? null
+        : field ??= new(_host, _view, _limits, _deduplicator, _processors, _valueStore, core, handlers, Append);
 
     protected override void Handle(object message)
     {
         // Tell the core how far the state machine has applied. The index is capped at the last entry that the core handed out, because an
         // installed snapshot can move the state machine further before the core has learned of that installation.
-        var applied = Math.Min(replica.View.State.AppliedIndex, _lastSentToApply);
+        var applied = Math.Min(_view.State.AppliedIndex, _lastSentToApply);
         if (applied > core.AppliedIndex) Step(new Applied(applied));
         switch (message)
         {
@@ -91,7 +112,7 @@ internal sealed class ElectionActor(
             case HandOver handOver:
                 // HandOver requests a leadership transfer. If this leader is healthy, it declines to lead for a while, because otherwise a
                 // high election priority would bring the leadership straight back.
-                if (core.Role == Role.Leader && replica.View.Problems.DrainCause is null) _eligibility.Resign(_host.Now);
+                if (core.Role == Role.Leader && _health.DrainCause is null) _eligibility.Resign(_host.Now);
                 Step(handOver);
                 break;
             case Unreachable unreachable:
@@ -120,7 +141,7 @@ internal sealed class ElectionActor(
         core.HasWaiters = hasWaiters();
         var effects = core.EndTurn();
         Gate?.MoveRejectionsTo(effects.Refused);
-        var before = replica.View.Core;
+        var before = _view.Core;
 
         // Publish the new term before sending any message. A read that this node forwards carries the published term as evidence of who
         // leads, so that term must never be older than a vote that the node has already sent.
@@ -149,8 +170,8 @@ internal sealed class ElectionActor(
             _hasHadLeader |= !change.Leader.IsNone;
             _priorities.OnRoleChange(change);
             _lag.OnLeaderChanged();
-            replica.Metrics.RecordRoleChange(change);
-            replica.View.NotifyRoleChanged(change);
+            _metrics.RecordRoleChange(change);
+            _status.NotifyRoleChanged(change);
         }
 
         core.BeginTurn();
@@ -169,7 +190,7 @@ internal sealed class ElectionActor(
     {
         if (input.Message is AppendEntries append)
         {
-            if (append.Term >= core.Term) replica.View.CatchUp.OnAppendEntries(append.CommitIndex);
+            if (append.Term >= core.Term) _view.CatchUp.OnAppendEntries(append.CommitIndex);
             if (!_diskSpaceGuard.Accepts(append, core.Log.LastIndex, _host.Now)) return;
         }
 
@@ -177,11 +198,11 @@ internal sealed class ElectionActor(
         _foreignClusters.OnAccepted(input.Message);
         if (input.Message is HeartbeatReply reply)
         {
-            replica.Metrics.FindPeer(reply.From)?.HeartbeatAcknowledged(reply.Round, _host.Now, replica.Metrics.RoundTripSeconds);
+            _metrics.FindPeer(reply.From)?.HeartbeatAcknowledged(reply.Round, _host.Now, _metrics.RoundTripSeconds);
 
             // The NodeActor needs to know which members are alive only if this node has processors to roll out.
-            if (core.Role == Role.Leader && !replica.Store.Processors.IsEmpty) _host.Node.Tell(new MemberResponded(reply.From));
-            _health.OnFollowerStatus(reply.From, reply.HealthIssue);
+            if (core.Role == Role.Leader && !_processors.Names.IsEmpty) _host.Node.Tell(new MemberResponded(reply.From));
+            _storageHealth.OnFollowerStatus(reply.From, reply.HealthIssue);
         }
 
         // Only regular heartbeats update the health and priority state. A commit notice is an extra heartbeat that just announces a new
@@ -197,7 +218,7 @@ internal sealed class ElectionActor(
         // Detect divergence: at the same log index, this node must have the same store revision as the leader.
         if (input.Message is Heartbeat { Applied: { } applied, From: var from } && from == core.Leader)
         {
-            replica.Revisions.Compare(from, applied.Index, applied.Revision, isLeader: true);
+            _revisions.Compare(from, applied.Index, applied.Revision, isLeader: true);
             _lag.OnLeaderApplied(applied.Index);
         }
     }
@@ -210,7 +231,7 @@ internal sealed class ElectionActor(
         handlers?.Tick();
         if (_priorities.Tick(_host.Now) is { } handOver) Step(handOver);
         _voteStatusLogger.Check(core, _host.Now);
-        _health.Check(core, _host.Now);
+        _storageHealth.Check(core, _host.Now);
         _foreignClusters.Tick();
         _lag.Check(core.CommitIndex, core.Followers, _host.Now);
         _host.IsQuorumFar = core.Role == Role.Leader && !core.Membership.IsQuorum(IsNear);
@@ -218,17 +239,17 @@ internal sealed class ElectionActor(
 
     private CoreStatus Publish(Effects effects)
     {
-        var status = replica.View.Core = replica.View.Core.Update(core);
-        if (effects.Configuration is { } configuration) replica.View.ApplyConfiguration(configuration);
+        var status = _status.Core = _view.Core.Update(core);
+        if (effects.Configuration is { } configuration) _status.ApplyConfiguration(configuration);
         _host.CoreDueAt = core.NextDeadline;
         _host.HasDeclinedCommitNotice = core.HasDeclinedCommitNotice;
-        replica.Metrics.RecordStatus(status.Term, status.Leader, status.CommitIndex);
+        _metrics.RecordStatus(status.Term, status.Leader, status.CommitIndex);
         return status;
     }
 
     private void Send(RaftMessage message)
     {
-        var peer = replica.Metrics.FindPeer(message.To);
+        var peer = _metrics.FindPeer(message.To);
         if (message is Heartbeat heartbeat)
         {
             var now = _host.Now;
@@ -236,7 +257,7 @@ internal sealed class ElectionActor(
             message = _revisionStamper.AddTo(heartbeat, now);
         }
 
-        var wasSent = replica.Peers.Send(message);
+        var wasSent = _peers.Send(message);
         peer?.RecordSend(wasSent);
     }
 
@@ -246,7 +267,7 @@ internal sealed class ElectionActor(
     /// </summary>
     private void Repair(RepairMember repair)
     {
-        if (core.AreAllVotersHealthy(_host.Now)) replica.Peers.Send(repair.Member, new DigestMismatch(repair.CheckNumber));
+        if (core.AreAllVotersHealthy(_host.Now)) _peers.Send(repair.Member, new DigestMismatch(repair.CheckNumber));
     }
 
     private void SendToMaintenanceActor(Effects effects)

@@ -22,7 +22,6 @@ namespace ActorQuorum.Actors;
 internal sealed class MaintenanceActor : TurnActor
 {
     private readonly ActorHost _host;
-    private readonly Replica _replica;
     private readonly MaintenanceDiskQueue _disk;
     private readonly SnapshotTaker _taker;
     private readonly SnapshotSender _sender;
@@ -33,22 +32,35 @@ internal sealed class MaintenanceActor : TurnActor
     private readonly IndexMaintenance? _index;
     private readonly DataFileMonitor? _files;
     private readonly FilePurger _purger;
+    private readonly Func<DivergedStateBackup> _createBackup;
 
     public MaintenanceActor(ActorHost host, Replica replica)
         : base(host, replica.Options.Limits.TurnMessages)
     {
         _host = host;
-        _replica = replica;
-        _disk = new(host, replica, () => _sender!.IsBusy || _exporter!.HasWaiting);
-        _taker = new(host, replica, _disk);
-        _sender = new(host, replica, _disk, _taker);
-        _receiver = new(host, replica, _disk);
-        _exporter = new(host, replica, _disk, _taker);
-        _hasher = new(host, replica, _disk);
-        if (replica.Store.Values is { } values) _values = new(host, replica, _disk, _taker, values);
-        if (_values is not null) _index = new(host, replica, _disk, _taker, _values.Reclaimer);
-        _purger = new(host, replica, _disk, _values?.Reclaimer, _index?.Reclaimer);
-        if (replica.Storage.Guard is { } guard) _files = new(host, replica, _disk, _taker, guard);
+        _disk = new(host, replica.View, replica.Options.Log, replica.Snapshots, () => _sender!.IsBusy || _exporter!.HasWaiting);
+        BlockedMaintenanceReporter blocked = new(host, replica.View, replica.MaintenanceStatus, replica.Problems);
+        _taker = new(
+            host, replica.View, replica.Options.Log, replica.SnapshotOptions, replica.View.Values, replica.Snapshots, replica.Disk,
+            replica.StorageLogger, _disk, blocked);
+        _sender = new(host, replica.View, replica.SnapshotOptions, replica.Peers, replica.StorageLogger, _disk, _taker);
+        TransferSpaceReclaimer space = new(
+            replica.View, replica.Options.Log, replica.View.Values, replica.Disk, replica.StorageLogger, _disk);
+        CatchUpMonitor catchUp = new(host, replica.View, replica.MaintenanceStatus, replica.Problems);
+        _receiver = new(
+            host, replica.View, replica.Options.Log, replica.Store.Commands, replica.Store.BeginRestore, replica.View.Values,
+            replica.Snapshots, replica.Disk, replica.Peers, replica.Reload, replica.StorageLogger, _disk, space, catchUp);
+        _exporter = new(host, replica.View, replica.StorageLogger, _disk, _taker);
+        _hasher = new(host, replica.SnapshotOptions, _disk);
+        _createBackup = () => new(host, replica.View, replica.Options, replica.StorageLogger, _disk);
+        if (replica.View.Values is { } values) _values = new(host, replica, _disk, _taker, values);
+        if (_values is not null) _index = new(host, replica, _disk, _taker, _values.Reclaimer, blocked);
+        _purger = new(
+            host, replica.View, replica.Options, replica.MaintenanceStatus, replica.View.Values, replica.Storage.Log, replica.StorageLogger,
+            _disk, _values?.Reclaimer, _index?.Reclaimer);
+        if (replica.Storage.Guard is { } guard) _files = new(
+            host, replica.View, replica.Options, replica.View.Values, replica.Storage.Checks, replica.Revisions, replica.Reload,
+            replica.StorageLogger, _disk, _taker, guard);
         _taker.Committed += snapshot =>
         {
             _exporter.OnSnapshotCommitted(snapshot);
@@ -85,7 +97,7 @@ internal sealed class MaintenanceActor : TurnActor
             case CancelExport(var request): _exporter.OnExportCancelled(request); break;
             case ExportEnded(var export): _exporter.OnExportEnded(export); break;
             case HashState work: _hasher.Begin(work); break;
-            case SetStateAside: _exporter.OnExport(new DivergedStateBackup(_host, _replica, _disk).CreateRequest()); break;
+            case SetStateAside: _exporter.OnExport(_createBackup().CreateRequest()); break;
             case PurgeRequested(var revision): _purger.Request(revision); break;
             case TrimLog(var trim): _disk.Run(trim); break;
             case MaintenanceJobCompleted: _disk.OnJobCompleted(); break;

@@ -36,42 +36,71 @@ internal sealed class NodeActor : TurnActor
     public NodeActor(ActorHost host, Replica replica, PendingRequests pending)
         : base(host, replica.Options.Limits.TurnMessages)
     {
-        (_host, _pending) = (host, pending);
-        _taskContext = new(replica, () => host.Now, DispatchTaskWork) { Clock = host.Time };
-        var taskContext = _taskContext;
-        var space = new SpaceAlarms(taskContext);
-        var repair = new StateRepair(taskContext);
-        var admission = new WriteAdmission(taskContext);
-        var leases = new LeaseManager(taskContext, () => space.HasSpace, admission);
+        _host = host;
+        _pending = pending;
+        BackgroundTaskContext context = new(replica.View, () => host.Now, DispatchTaskWork) { Clock = host.Time };
+        _taskContext = context;
+        SpaceAlarms space = new(
+            context, replica.Options.Log, replica.Health, replica.Disk, replica.Peers, replica.Problems, replica.StorageLogger);
+        StateRepair repair = new(
+            context, replica.ServiceStatus, replica.Store.Watches, replica.Snapshots, replica.Peers, replica.Revisions, replica.Repair,
+            replica.Problems, replica.StorageLogger);
+        WriteAdmission backpressure = new(
+            context, replica.Options, replica.Health, replica.ServiceStatus, replica.View.Values, replica.Disk, replica.Peers,
+            replica.MaxMemtableBytes, replica.Problems, replica.Metrics);
+        LeaseManager leases = new(context, replica.Options.Limits, replica.Metrics, () => space.HasSpace, backpressure);
+        FeatureLevelRollout featureLevels = new(context, replica.Health, replica.Store.Commands, replica.Logger);
+        ProcessorRollout processors = new(context, replica.Options.Election, replica.Store.Processors, replica.Peers, replica.Logger);
+        JournalCommandStamper journals = new(context, replica.Peers, space.Journals);
 
-        // The tasks are asked in this order whether a request may proceed, and any of them can delay it. The lease manager updates its own
-        // state when it admits a request, so no task after it may delay that request.
+        // The first check that objects decides. The lease manager updates its own state when it admits a request, so no later check may
+        // delay a request about leases.
+        IAdmissionCheck[] admissionChecks =
+        [
+            new MemberFitnessCheck(replica.View, replica.Health),
+            featureLevels,
+            new DuplicateJournalWriteFilter(context, replica.Store.Retries),
+            backpressure,
+            space,
+            processors,
+            leases,
+            journals,
+        ];
+        _router = new(
+            host, replica.View, replica.Options, replica.Health, replica.Store.Commands, replica.Store.Retries, replica.Memory,
+            replica.Peers, replica.Revisions, replica.Metrics, pending, admissionChecks, journals.Stamp, leases, _electionOutbox);
         _backgroundTasks =
         [
-            new MemberConnectionManager(taskContext),
+            new MemberConnectionManager(context, replica.Options, replica.Peers, replica.Metrics, replica.Logger),
             repair,
-            new UnhealthyMemberDrainer(taskContext),
-            new FeatureLevelRollout(taskContext),
-            new DuplicateJournalWriteFilter(taskContext),
-            admission,
+            new UnhealthyMemberDrainer(
+                context, replica.Options.Election, replica.Health, replica.ServiceStatus, replica.Disk, replica.Problems),
+            featureLevels,
+            backpressure,
             space,
-            new ProcessorRollout(taskContext),
+            processors,
             leases,
-            new AutoCompaction(taskContext),
-            new CorruptionChecker(taskContext, repair),
-            new ReplacementMonitor(taskContext),
-            new ReplayingLeaderTransfer(taskContext),
-            new AvailabilityMonitor(taskContext),
-            new ClockAndVersionMonitor(taskContext),
-            new MachineProblems(taskContext),
-            new CorruptionProblem(taskContext),
-            new MemberStatusPoller(taskContext),
-            new DeduplicationExpiry(taskContext),
-            new FileDescriptorMonitor(taskContext, replica.Descriptors),
-            new MemoryMonitor(taskContext, host.Lifetime, pending.Memory),
-            new JournalCommandStamper(taskContext, space.Journals),
+            new AutoCompaction(context, replica.Options, replica.Health, () => replica.Store.Gaps, replica.Disk),
+            new CorruptionChecker(
+                context, replica.Options, replica.Store.Processors, replica.Storage.Checks, replica.Peers, replica.StorageLogger, repair),
+            new ReplacementMonitor(context, replica.Options, replica.Peers, replica.PermanentStop),
+            new ReplayingLeaderTransfer(context, replica.Options.Election, replica.Health),
+            new AvailabilityMonitor(
+                context, replica.Options.Election, replica.Health, replica.ServiceStatus, replica.Peers, replica.RemovalMarker,
+                replica.Problems),
+            new ClockAndVersionMonitor(context, replica.Health, replica.Problems),
+            new MachineProblems(context, replica.Disk, replica.Descriptors, replica.Problems, replica.Metrics),
+            new CorruptionProblem(context, replica.Problems),
+            new MemberStatusPoller(
+                context, replica.Health, replica.View.Values, replica.Disk, replica.Peers, replica.Revisions, replica.Problems,
+                replica.Metrics),
+            new DeduplicationExpiry(context, replica.Options.Limits),
+            new FileDescriptorMonitor(context, replica.Problems, replica.Descriptors),
+            new MemoryMonitor(
+                context, replica.Options, replica.Store.Limits, () => replica.Store.DeferredIndexBytes, replica.View.Values,
+                replica.Memory, replica.Problems, host.Lifetime, pending.Memory),
+            journals,
         ];
-        _router = new(host, replica, pending, _backgroundTasks, leases, _electionOutbox);
     }
 
     protected override void Handle(object message)

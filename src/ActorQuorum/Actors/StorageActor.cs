@@ -3,9 +3,12 @@ using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.BackgroundTasks;
 using ActorQuorum.BackgroundTasks.Members;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Lsm.Merges;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors;
@@ -19,8 +22,12 @@ internal sealed class StorageActor : TurnActor
 {
     private static readonly TimeSpan s_idleBeforeSyncMarker = TimeSpan.FromSeconds(1);
 
+    private readonly StorageStatus _status;
+    private readonly IndexEditQueue _indexEdits;
+    private readonly StoreLimits _storeLimits;
+    private readonly SnapshotFiles? _snapshotFiles;
+    private readonly DiskSpaceMonitor? _diskSpace;
     private readonly ActorHost _host;
-    private readonly Replica _replica;
     private readonly IndexWaiters _waiters = new();
     private readonly LogWriter _writer;
     private readonly SnapshotTrigger _snapshots;
@@ -36,10 +43,25 @@ internal sealed class StorageActor : TurnActor
     public StorageActor(ActorHost host, Replica replica, HandlerThread? handlers = null)
         : base(host, replica.Options.Limits.TurnMessages)
     {
-        (_host, _replica) = (host, replica);
-        _writer = new(host, replica);
-        _snapshots = new(host, replica);
-        _applier = new(host, replica, _waiters, _snapshots, handlers is null ? null : new(host, replica, handlers));
+        _status = replica.StorageStatus;
+        _indexEdits = replica.Store.Files.IndexChanges;
+        _storeLimits = replica.Store.Limits;
+        _snapshotFiles = replica.Snapshots;
+        _diskSpace = replica.Disk;
+        _host = host;
+        _writer = new(host, replica.StorageStatus, replica.Log, replica.Disk, replica.Peers, replica.Metrics);
+        _snapshots = new(
+            host, replica.View, replica.SnapshotOptions, replica.StorageStatus, replica.Store, replica.Snapshots, replica.Disk,
+            replica.StorageLogger);
+        WriteStall stall = new(
+            host, replica.View, replica.Health, replica.Store, replica.MaxMemtableBytes, replica.StorageLogger, _snapshots);
+        LeaderStateResync resync = new(
+            host, replica.View, replica.StorageStatus, replica.Store, replica.Snapshots, replica.Revisions, replica.StorageLogger,
+            _snapshots);
+        OutcomeCheck? outcomeCheck = handlers is null ? null : new(host, replica.View, replica.Store, replica.Logger, handlers);
+        _applier = new(
+            host, replica.View, replica.Options, replica.StorageStatus, replica.Store, replica.Snapshots, replica.Revisions,
+            replica.Metrics, replica.StorageLogger, _waiters, _snapshots, stall, resync, outcomeCheck);
         host.IsStorageBusy = true;
     }
 
@@ -87,16 +109,16 @@ internal sealed class StorageActor : TurnActor
         _writer.Start();
 
         // Background jobs have queued changes to the key index's files, and FreeMemory also publishes those changes.
-        if (!_replica.Store.Files.IndexChanges.IsEmpty) _applier.FreeMemory();
+        if (!_indexEdits.IsEmpty) _applier.FreeMemory();
 
         // Update the disk budget, and notify the NodeActor when the free space crosses a threshold. The budget sets space aside for the
         // next snapshot only if the newest one has references to data files.
-        _replica.Disk?.SnapshotBytes = _replica.Snapshots?.Newest is { References: not null } newest ? newest.SizeBytes : 0;
-        var (view, space) = (_replica.View, _replica.Disk?.Measure() ?? DiskSpace.Enough);
-        _replica.Store.Limits.FreeDiskBytes = _replica.Disk?.WritableBytes;
-        if (space != view.DiskSpace)
+        _diskSpace?.SnapshotBytes = _snapshotFiles?.Newest is { References: not null } newest ? newest.SizeBytes : 0;
+        var space = _diskSpace?.Measure() ?? DiskSpace.Enough;
+        _storeLimits.FreeDiskBytes = _diskSpace?.WritableBytes;
+        if (space != _status.DiskSpace)
         {
-            view.DiskSpace = space;
+            _status.DiskSpace = space;
             _host.Node.Tell(new DiskSpaceChanged());
         }
 
@@ -104,7 +126,7 @@ internal sealed class StorageActor : TurnActor
 
         // Ask the ClockActor for ticks only while there is work that no message would trigger: writing the sync marker, watching a nearly
         // full disk, freeing compacted versions, taking a snapshot (also to save changed users), or retrying a blocked entry.
-        _host.IsStorageBusy = _unmarkedSince is not null || _replica.Disk is { IsNearReserve: true } || view.State.IsFreeing
+        _host.IsStorageBusy = _unmarkedSince is not null || _diskSpace is { IsNearReserve: true } || _status.State.IsFreeing
             || _snapshots.IsWanted || _snapshots.HasUnsavedUsers || _applier.IsBlocked;
     }
 
@@ -120,10 +142,10 @@ internal sealed class StorageActor : TurnActor
     /// </summary>
     private void OnTick()
     {
-        if (_replica.View.State.IsFreeing) _applier.FreeMemory();
+        if (_status.State.IsFreeing) _applier.FreeMemory();
         if (_applier.IsBlocked) _applier.Continue();
         _applier.ThrottleLongReads();
-        if (_host.Now - _unmarkedSince >= s_idleBeforeSyncMarker && _replica.View.DiskSpace == DiskSpace.Enough
+        if (_host.Now - _unmarkedSince >= s_idleBeforeSyncMarker && _status.DiskSpace == DiskSpace.Enough
             && _writer.TryWriteSyncMarker())
             _unmarkedSince = null;
     }

@@ -14,10 +14,10 @@ internal sealed record AwaitIndexes(ImmutableArray<(long RequestId, long Index)>
 /// The environment of a node's background tasks (see <see cref="IBackgroundTask"/>): the node's published state, the time, and a way to
 /// propose log entries and continue once they are applied. Only the NodeActor calls it, so it needs no locks.
 /// </summary>
-/// <param name="replica">The node.</param>
+/// <param name="replica">The node's published state.</param>
 /// <param name="now">Returns the monotonic time.</param>
 /// <param name="tell">Sends a message to the actor that handles its type.</param>
-internal sealed class BackgroundTaskContext(Replica replica, Func<TimeSpan> now, Action<object> tell)
+internal sealed class BackgroundTaskContext(ReplicaView replica, Func<TimeSpan> now, Action<object> tell)
 {
     /// <summary>
     /// The callbacks of pending proposals and index waits, by request ID. The IDs are negative, so that they cannot collide with those of
@@ -27,15 +27,18 @@ internal sealed class BackgroundTaskContext(Replica replica, Func<TimeSpan> now,
     private long _lastId;
     private bool _isCaughtUp;
 
-    /// <summary>This node's shared state: its settings, store, peers and published status.</summary>
-    public Replica Replica => replica;
+    public ReplicaView Replica => replica;
+
+    public MemberId Self => replica.Self;
+
+    public string Name => replica.Name;
 
     public TimeSpan Now => now();
 
     /// <summary>The wall clock. Use it only for what must outlast the process.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
-    public PublishedState State => replica.View.State;
+    public PublishedState State => replica.State;
 
     /// <summary>
     /// The role, term and leader as last reported to the background tasks. Tasks must use this instead of the published status, which can
@@ -53,7 +56,7 @@ internal sealed class BackgroundTaskContext(Replica replica, Func<TimeSpan> now,
 
     /// <summary>The members of the latest configuration. Until there is one, they come from the node's settings.</summary>
     public IEnumerable<MemberId> MemberIds => Membership.Members.IsEmpty
-        ? replica.View.FirstMembers.Select(member => member.Id)
+        ? replica.FirstMembers.Select(member => member.Id)
         : Membership.Members.Select(member => member.Id);
 
     /// <summary>
@@ -91,6 +94,8 @@ internal sealed class BackgroundTaskContext(Replica replica, Func<TimeSpan> now,
         _continuations.Add(--_lastId, _ => onApplied());
         tell(new AwaitIndexes([(_lastId, index)]));
     }
+
+    public string NameOf(MemberId member) => replica.NameOf(member);
 
     public void Tell(object message) => tell(message);
 

@@ -1,11 +1,9 @@
-using ActorQuorum.Requests;
-
 namespace ActorQuorum.BackgroundTasks;
 
 /// <summary>
 /// Work that a node does on its own initiative, mostly as the leader, such as expiring leases, compacting history or raising alarms. A
 /// background task is a plain class that the NodeActor calls, one call at a time. It reads the state and the time from its
-/// <see cref="BackgroundTaskContext"/>, and proposes commands through it.
+/// <see cref="BackgroundTaskContext"/>, and proposes commands through it. No task may depend on the order of the calls.
 /// </summary>
 internal interface IBackgroundTask
 {
@@ -20,18 +18,6 @@ internal interface IBackgroundTask
     void Handle(object message)
     {
     }
-
-    /// <summary>
-    /// Admission control: called before a request goes to the Raft core or is forwarded to the leader. Returns null to admit the request,
-    /// or the reason to delay or reject it.
-    /// </summary>
-    Hold? Admit(Request request) => null;
-
-    /// <summary>
-    /// Called on the leader before a client's command is appended to the log. Returns the command with any data added that only the leader
-    /// knows, such as its clock.
-    /// </summary>
-    ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command) => command;
 }
 
 /// <summary>An event that another actor sends to the background tasks.</summary>

@@ -75,6 +75,9 @@ public sealed record NodeOptions
     /// <summary>Snapshots (<c>snapshot</c>).</summary>
     public SnapshotOptions Snapshot { get; init; } = new();
 
+    /// <summary>The most memory for log entries. A node without a disk must keep all of them there.</summary>
+    internal long LogMemoryBytes => Storage == StorageKind.Disk ? Log.LogMemoryBytes : long.MaxValue;
+
     /// <summary>When old revisions are compacted automatically (<c>compaction</c>).</summary>
     public CompactionOptions Compaction { get; init; } = new();
 

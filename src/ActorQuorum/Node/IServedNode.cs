@@ -106,4 +106,9 @@ internal interface IServedNode : IWatchSource
         var hub = Watches;
         return StoreWatch.ReadAsync(hub, keys, fromRevision, hub.Source.History.Revision, cancellationToken);
     }
+
+    /// <inheritdoc cref="RemoteAccessMonitor.Set"/>
+    void ReportRemoteAccess(NodeProblem? problem)
+    {
+    }
 }

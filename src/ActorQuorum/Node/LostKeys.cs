@@ -1,3 +1,4 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Mvcc;
@@ -17,16 +18,16 @@ internal sealed record DiscardResult(IReadOnlyList<LostKey> Keys, long RejectedI
 /// another member. A write that needs a lost value blocks the node from applying the log, so discarding the key also rejects that write.
 /// See docs/operate/corruption.md, "Discard lost values".
 /// </summary>
-internal sealed class LostKeys(QuorumNode node, Replica replica, TimeProvider time)
+internal sealed class LostKeys(QuorumNode node, ReplicaView replica, LimitOptions limits, ValueStore? valueStore, TimeProvider time)
 {
     /// <summary>The oldest revision that can be read.</summary>
-    public long OldestRevision => Math.Max(1, replica.View.State.View.Compacted);
+    public long OldestRevision => Math.Max(1, replica.State.View.Compacted);
 
-    private ValueStore? Values => replica.View.Values;
+    private ValueStore? Values => valueStore;
 
     public List<LostKey> List()
     {
-        var view = replica.View.State.View;
+        var view = replica.State.View;
         return LostKey.Group(view, Values?.RepairQueue.Lost.Prune(value => LostKey.IsInUse(view, value)) ?? []);
     }
 
@@ -64,7 +65,7 @@ internal sealed class LostKeys(QuorumNode node, Replica replica, TimeProvider ti
     private static QuorumException CreateRejection(string reason) => new(QuorumError.Refused, $"{reason}. Nothing was changed");
 
     private DiscardValuesCommand CreateFirstCommand(long blockedIndex, List<LostKey> keys) => DiscardValuesCommand
-        .Split(blockedIndex, keys.Select(key => (key.Version.Key, key.Version.ModRevision)), replica.Options.Limits.RequestSizeBytes / 2)
+        .Split(blockedIndex, keys.Select(key => (key.Version.Key, key.Version.ModRevision)), limits.RequestSizeBytes / 2)
         .First();
 
     /// <summary>
@@ -93,7 +94,7 @@ internal sealed class LostKeys(QuorumNode node, Replica replica, TimeProvider ti
         try
         {
             await Task.WhenAll(keys.Select(key => Values!.RepairQueue.Report(key.Version)))
-                .WaitAsync(replica.Options.Limits.RequestTimeout, time, cancellationToken).ConfigureAwait(false);
+                .WaitAsync(limits.RequestTimeout, time, cancellationToken).ConfigureAwait(false);
             return keys.FindAll(key => Values!.RepairQueue.Lost.Contains(key.Version));
         }
         catch (TimeoutException)

@@ -22,9 +22,11 @@ public sealed partial class QuorumNode : IServedNode
 
     ReplicaView IServedNode.View => View;
 
-    internal ProblemRegistry Problems => _instance.Actors.View.Problems;
+    internal ProblemRegistry Problems => Replica.Problems;
 
-    internal LostKeys LostKeys => new(this, _instance.Actors.Replica, _services.Time);
+    void IServedNode.ReportRemoteAccess(NodeProblem? problem) => _services.RemoteAccess.Set(problem, _instance.Actors.View, Problems);
+
+    internal LostKeys LostKeys => new(this, Replica.View, Replica.Options.Limits, Replica.View.Values, _services.Time);
 
     CertificateMonitor IServedNode.Certificates => _certificates;
 
@@ -48,10 +50,11 @@ public sealed partial class QuorumNode : IServedNode
 
     WatchHub IServedNode.Watches => _instance.Watches;
 
-    long IServedNode.GetCapacityBytes() => _instance.Actors.Replica.CapacityBytes;
+    long IServedNode.GetCapacityBytes() => Replica.CapacityBytes;
 
-    Examination IServedNode.Examine() =>
-        NodeDiagnostics.Collect(_instance.Actors.Replica, _services.Files, _backups?.Age, _certificates.Expirations);
+    Examination IServedNode.Examine() => NodeDiagnostics.Collect(
+        Replica.View, Replica.Peers, _services.Metrics, () => _services.Files.GetFreeBytes(_services.Options.DataDirectory),
+        _backups?.Age, _certificates.Expirations);
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);
 

@@ -164,8 +164,10 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
 
         node._instruments =
             new(node, options.Name, services.Metrics, () => node._instance.Actors, node._backups, () => node._certificates.Expirations);
-        node._backupCoverageTimer = new BackupCoverageMonitor(options, () => node.Replica).Start();
-        node._backups?.Start(node.ExportCurrentAsync, () => node.Replica);
+        node._backupCoverageTimer = new BackupCoverageMonitor(options, GetBackupSource, TakesBackups).Start();
+        node._backups?.Start(node.ExportCurrentAsync, GetBackupSource);
+        BackupSource GetBackupSource() => new(node.Replica.View, node.Replica.Disk, node.Replica.Problems);
+        bool? TakesBackups(MemberId member) => node.Replica.Peers.TakesBackups(member);
         if (options.ReportsClientAddress)
             _ = ClientAddressPublisher.RunAsync(node, options, () => node._instance.Actors.View, node._ended.Task);
         return node;

@@ -53,6 +53,8 @@ internal sealed class ProblemRegistry(MemberInfo self, ILogger? logger)
         else Set(new(kind, description, remedy));
     }
 
+    public void SetOrClear(ProblemKind kind, NodeProblem? problem) => SetOrClear(kind, problem?.Description, problem?.Remedy ?? "");
+
     public void Clear(ProblemKind kind)
     {
         if (Find(kind) is null) return;

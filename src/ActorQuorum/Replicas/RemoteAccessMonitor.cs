@@ -9,19 +9,19 @@ internal sealed class RemoteAccessMonitor
     private volatile NodeProblem? _problem;
 
     /// <summary>Sets the problem to report while authentication is disabled, or null when the server has stopped.</summary>
-    public void Set(NodeProblem? problem, ReplicaView view)
+    public void Set(NodeProblem? problem, ReplicaView replica, ProblemRegistry problems)
     {
         _problem = problem;
-        if (problem is null) view.Problems.Clear(ProblemKind.RemoteClientsRejected);
-        Update(view);
+        if (problem is null) problems.Clear(ProblemKind.RemoteClientsRejected);
+        Update(replica, problems);
     }
 
     /// <summary>Called whenever the node publishes its state, so that a read that succeeds is never ahead of the problem.</summary>
-    public void Update(ReplicaView view)
+    public void Update(ReplicaView replica, ProblemRegistry problems)
     {
         // A node that has not caught up cannot know whether the cluster has enabled authentication.
-        if (_problem is not { } problem || !view.CatchUp.IsComplete) return;
-        if (view.State.View.Auth.IsEnabled) view.Problems.Clear(problem.Kind);
-        else view.Problems.Set(problem);
+        if (_problem is not { } problem || !replica.CatchUp.IsComplete) return;
+        if (replica.State.View.Auth.IsEnabled) problems.Clear(problem.Kind);
+        else problems.Set(problem);
     }
 }

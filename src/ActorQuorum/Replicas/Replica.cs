@@ -15,18 +15,14 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// Everything that the actors and background tasks of one Raft member share: its settings and identity, storage, state machine, peer
-/// connections, published status (<see cref="View"/>), metrics and loggers. <c>RaftInstance</c> creates it in production, and the
-/// simulator creates it with simulated parts.
+/// All parts of one Raft member: its settings, storage, state machine, peer connections, published status, metrics and loggers.
+/// <c>RaftInstance</c> creates it in production, and the simulator creates it with simulated parts. Only code that assembles a node
+/// receives it, and gives each class the parts that the class uses.
 /// </summary>
 internal sealed class Replica(
     NodeOptions options, ClusterIdentity identity, LiveStorage storage, KeyValueStore store, IPeers peers, Func<string, ILogger> getLogger)
 {
     public NodeOptions Options => options;
-
-    public MemberId Self => identity.Self.Id;
-
-    public string Name => identity.Self.Name;
 
     public LiveStorage Storage => storage;
 
@@ -35,39 +31,34 @@ internal sealed class Replica(
 
     public IPeers Peers => peers;
 
-    public ReplicaView View { get; } =
-        new(
-            storage.ClusterId, identity.Self, identity.Members, store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0),
-            getLogger("ActorQuorum.Node"))
-        {
-            StoredMembers = storage.Durable.LatestMembership(),
-            CatchUp = new(storage.RecoveredIndex),
-            Values = store.Values,
-            IsInMemory = options.Storage == StorageKind.Memory,
-            IsReportedRemoved = FindRemovalMarker(options, storage) is { Exists: true },
-        };
+    public ElectionStatus ElectionStatus { get; } = new(storage.ClusterId, identity, storage.Durable.LatestMembership());
+
+    public StorageStatus StorageStatus { get; } = new(store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0));
+
+    public MaintenanceStatus MaintenanceStatus { get; } = new();
+
+    public ServiceStatus ServiceStatus { get; } = new() { IsReportedRemoved = FindRemovalMarker(options, storage) is { Exists: true } };
+
+    public LifecycleStatus LifecycleStatus { get; } = new();
+
+    public ReplicaView View => field ??= CreateView();
+
+    public ProblemRegistry Problems { get; } = new(identity.Self, getLogger("ActorQuorum.Node"));
+
+    public MemberHealth Health => field ??= new(View, peers, Problems, Disk, store.Commands.SupportedLevel);
+
+    public RemovalMarker? RemovalMarker => FindRemovalMarker(options, storage);
+
+    public PermanentStop PermanentStop =>
+        new(Snapshots is { Files: var files } ? new(files, options.DataDirectory, storage.Incarnation) : null);
 
     /// <summary>Compares this node's revisions with those of other members, to detect a diverged state.</summary>
     public RevisionCheck Revisions { get; } = new(
         storage.Snapshots is { Files: var files } ? new(files, options.DataDirectory, storage.Incarnation) : null,
         storage.Durable.Snapshot.Index, store.Revision, storage.RecoveredIndex);
 
-    /// <summary>Whether the node serves no clients, because its state differs from that of other members.</summary>
-    public bool IsDivergent => Revisions.IsInDoubt || View.HasDivergedState;
-
-    /// <summary>
-    /// Whether the state is corrupt or diverged, so that the node needs a snapshot even if that contains no newer entries.
-    /// </summary>
-    public bool IsStateUnusable => IsIndexCorrupt || View.NeedsReplacementState;
-
     /// <summary>A random number chosen at each start, which seeds the Raft core and identifies this node's write session.</summary>
     public ulong Seed { get; init; }
-
-    /// <summary>
-    /// The random first request ID, so that a late response to an earlier process matches no new request. The highest bits are zero, so
-    /// that later IDs stay within the wire format's limit.
-    /// </summary>
-    public long FirstRequestId => (long)(Seed >> 4);
 
     public ILogStore Log { get; init; } = storage.Log;
 
@@ -76,16 +67,6 @@ internal sealed class Replica(
 
     public SnapshotOptions SnapshotOptions { get; } =
         options.Storage == StorageKind.Disk ? options.Snapshot : options.Snapshot.LimitToQuota(store.Limits.QuotaBytes);
-
-    public long LogMemoryBytes => options.Storage == StorageKind.Disk ? options.Log.LogMemoryBytes : long.MaxValue;
-
-    /// <summary>
-    /// The last index that the startup replay must apply. It decreases if a leader overwrites the end of the recovered log.
-    /// </summary>
-    public long ReplayEnd => Math.Min(storage.RecoveredIndex, View.Core.LastIndex);
-
-    /// <summary>Whether the on-disk part of the key index (<c>Index.Older</c>) has a file that cannot be read.</summary>
-    public bool IsIndexCorrupt => View.State.View.Index.Older.CorruptFile is not null;
 
     /// <summary>The most memory for changes that accumulate while a memtable is being flushed. The simulator has no limit.</summary>
     public long MaxMemtableBytes =>
@@ -135,9 +116,6 @@ internal sealed class Replica(
     /// <summary>The logger for roles, votes and replication.</summary>
     public ILogger ElectionLogger { get; } = getLogger("ActorQuorum.Election");
 
-    public bool ReportsCorruptIndex(MemberId member) =>
-        View.Problems.Published.Any(problem => problem.Member == member && problem.Is(ProblemKind.DamagedIndex));
-
     /// <summary>The store size at which the first quota is reached, if the ratio of keys to values stays the same.</summary>
     /// <remarks>
     /// It is the lower of the disk quota and a second limit. If the keys on disk are exempt from the memory quota (<c>CountsAllKeys</c> is
@@ -152,34 +130,9 @@ internal sealed class Replica(
         var state => (long)((double)state.StoreBytes / state.SizeBytes * state.QuotaBytes),
     });
 
-    public string NameOf(MemberId member) => View.NameOf(member);
-
-    /// <summary>Returns the highest feature level that a member supports, or null if the member is not connected.</summary>
-    public int? GetSupportedLevel(MemberId member) => member == Self ? store.Commands.SupportedLevel : peers.GetSupportedLevel(member);
-
-    public void SetReportedRemoved(bool isRemoved)
-    {
-        if (View.IsReportedRemoved == isRemoved) return;
-        View.IsReportedRemoved = isRemoved;
-        FindRemovalMarker(options, storage)?.Set(isRemoved);
-    }
-
-    /// <summary>
-    /// Makes later starts fail with the same error, and returns the error with which to stop now. The write of the <see cref="StopMarker"/>
-    /// is synchronous, so that it precedes the process exit.
-    /// </summary>
-    /// <param name="error">The cause and the remedy.</param>
-    /// <param name="alternative">Another remedy, which ends with deleting the marker, or null.</param>
-    public string StayStopped(string error, string? alternative = null)
-    {
-        if (Snapshots is not { Files: var files }) return error;
-        var marker = new StopMarker(files, options.DataDirectory, storage.Incarnation);
-        return marker.Write(alternative is null ? error : $"{error} {alternative}, and delete {marker.Path}.");
-    }
-
     public RaftOptions ToRaftOptions(TimeProvider time) => new()
     {
-        Self = Self,
+        Self = identity.Self.Id,
         Incarnation = storage.Incarnation,
         Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
         IsJoining = identity.IsJoining || storage.IsReset,
@@ -198,9 +151,9 @@ internal sealed class Replica(
         AppendWindowBytes = Memory.Heap?.AppendWindowBytes ?? long.MaxValue,
         CatchUpRateBytes = options.Limits.CatchUpRateBytes,
         ApplyWindow = options.Limits.ApplyWindow,
-        LogMemoryBytes = LogMemoryBytes,
+        LogMemoryBytes = options.LogMemoryBytes,
         // A smaller memory limit for entries that are applied and that every follower has.
-        SettledLogMemoryBytes = LogMemoryBytes / 64,
+        SettledLogMemoryBytes = options.LogMemoryBytes / 64,
         TrailingEntries = SnapshotOptions.TrailingEntries,
         TrailingSizeBytes = SnapshotOptions.TrailingSizeBytes,
         HeldEntries = SnapshotOptions.HeldEntries,
@@ -212,6 +165,20 @@ internal sealed class Replica(
             2 * options.Limits.PendingSizeBytes * identity.Members.Count,
             Math.Max(Memory.Heap?.TotalBytes / 4 ?? long.MaxValue, 2L * options.Limits.RequestSizeBytes)),
     };
+
+    private ReplicaView CreateView()
+    {
+        ReplicaView view = new(
+            identity.Self, storage, ElectionStatus, StorageStatus, MaintenanceStatus, ServiceStatus, LifecycleStatus, Revisions, Problems)
+        {
+            Seed = Seed, Values = store.Values, IsInMemory = options.Storage == StorageKind.Memory,
+        };
+        ElectionStatus.CorePublished += UpdateCatchUp;
+        StorageStatus.StatePublished += UpdateCatchUp;
+        return view;
+
+        void UpdateCatchUp() => view.CatchUp.Update(view.Core, view.State);
+    }
 
     private DiskUse MeasureDiskUse(long logBytes)
     {

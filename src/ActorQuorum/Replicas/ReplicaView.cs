@@ -1,6 +1,8 @@
 using ActorQuorum.Core.Clusters;
+using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
@@ -8,186 +10,171 @@ using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.StateMachine.Views;
-using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// The state that a node's actors publish for each other and for threads outside the actor system: the Raft status, the applied state, the
-/// members, disk conditions and problems. Each value has one writer, and any thread can read it without sending a message.
-/// <see cref="Status"/> assembles the public <see cref="NodeStatus"/> from it.
+/// A read-only view of a node: its identity, the status objects that its actors publish, and what follows from several of them. Any thread
+/// can read it without sending a message. Each status object documents its values, and only its owner receives it.
 /// </summary>
 internal sealed class ReplicaView(
-    ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState initialState, ILogger? logger = null)
+    MemberInfo self, LiveStorage files, ElectionStatus election, StorageStatus storage, MaintenanceStatus maintenance,
+    ServiceStatus service, LifecycleStatus lifecycle, RevisionCheck revisions, ProblemRegistry problems)
 {
-    private readonly AdvertisedAddresses _addresses = new(self, firstMembers);
     private readonly bool _hasWildcard = HostAndPort.IsWildcard(self.PeerAddress) || HostAndPort.IsWildcard(self.ClientAddress);
-    private volatile IReadOnlyList<MemberInfo>? _members;
-    private volatile bool _isDetached;
 
-    /// <summary>Whether the latest configuration in the log, committed or not, omits this node.</summary>
-    private volatile bool _isUnlisted;
-    private volatile bool _isStopping;
-    private volatile int _maxMemberCount;
-    private bool _wasMember;
-    private ClusterLineage? _recordedLineage;
-    private volatile CoreStatus _core = CoreStatus.Initial;
-    private volatile PublishedState _state = initialState;
-    private volatile DiskSpace _diskSpace;
-    private readonly Lock _notificationLock = new();
-    private bool _areNotificationsSuppressed;
-
-    /// <summary>Raised by the ElectionActor when the role, term or leader changes.</summary>
-    public event Action<RoleChange>? RoleChanged;
-
-    /// <summary>Raised by the ElectionActor when the members change or become known.</summary>
-    public event Action? MembersChanged;
-
-    public ulong ClusterId => clusterId;
+    public event Action<RoleChange>? RoleChanged { add => election.RoleChanged += value; remove => election.RoleChanged -= value; }
 
     public MemberId Self => self.Id;
 
-    /// <summary>This node's client address in the last committed configuration, or null if the log has none.</summary>
-    public string? CommittedClientAddress { get; private set; }
+    public string Name => self.Name;
 
-    public IReadOnlyList<MemberInfo> Members => _members ?? FirstMembers;
+    public ulong ClusterId { get; } = files.ClusterId;
 
-    /// <summary>
-    /// Sets the latest configuration found in the data directory at startup, which takes precedence over the node's settings.
-    /// </summary>
-    public Membership StoredMembers
-    {
-        init
-        {
-            _members = value.Find(self.Id) is null ? null : ToMemberInfos(value);
-            _isUnlisted = OmitsSelf(value);
-            _recordedLineage = value.Lineage;
-            Announce(Announcement);
-        }
-    }
+    /// <inheritdoc cref="LiveStorage.Incarnation"/>
+    public ulong Incarnation { get; } = files.Incarnation;
 
-    /// <summary>
-    /// The most members that this node has known at once, including those of uncommitted configurations. If it is one, there can be no
-    /// former leader whose leader-only work is still running.
-    /// </summary>
-    public int MaxMemberCount => Math.Max(_maxMemberCount, Members.Count);
+    /// <inheritdoc cref="LiveStorage.RecoveredIndex"/>
+    public long RecoveredIndex { get; } = files.RecoveredIndex;
 
-    /// <summary>The state of the Raft core after the ElectionActor's last mailbox batch.</summary>
-    public CoreStatus Core
-    {
-        get => _core;
-        set
-        {
-            var isNews = value.Leader.IsNone != _core.Leader.IsNone || value.BootstrapId != _core.BootstrapId;
-            _core = value;
-            if (isNews) Announce(Announcement);
-            OnPublished();
-        }
-    }
+    /// <inheritdoc cref="LiveStorage.LastProcessIndex"/>
+    public long LastProcessIndex { get; } = files.LastProcessIndex;
 
-    /// <summary>The state machine. The StorageActor publishes it before it reports a result or wakes a watch.</summary>
-    public PublishedState State
-    {
-        get => _state;
-        set
-        {
-            _state = value;
-            OnPublished();
-        }
-    }
+    /// <inheritdoc cref="LiveStorage.IsReset"/>
+    public bool WasReset { get; } = files.IsReset;
 
-    public FirstCatchUp CatchUp { get; init; } = new(recoveredIndex: 0);
+    /// <inheritdoc cref="LiveStorage.IsRebuilt"/>
+    public bool WasRebuilt { get; } = files.IsRebuilt;
 
-    /// <summary>Null in the simulator, whose servers have no addresses.</summary>
-    public RemoteAccessMonitor? RemoteAccess { get; set; }
+    /// <summary>The snapshot from which the node has started.</summary>
+    public SnapshotMetadata FirstSnapshot { get; } = files.Durable.Snapshot;
 
-    public DiskSpace DiskSpace
-    {
-        get => _diskSpace;
-        set => _diskSpace = value;
-    }
-
-    public bool IsStopping
-    {
-        get => _isStopping;
-        set => _isStopping = value;
-    }
-
-    public ProblemRegistry Problems { get; } = new(self, logger);
+    /// <inheritdoc cref="Replica.Seed"/>
+    public ulong Seed { get; init; }
 
     /// <summary>
-    /// The problem because of which the node is drained (sends its clients to the other members), or null if it serves them.
+    /// The random first request ID, so that a late response to an earlier process matches no new request. The highest bits are zero, so
+    /// that later IDs stay within the wire format's limit.
     /// </summary>
-    public NodeProblem? DrainReason => Problems.Find(ProblemKind.Removed) ?? Problems.Find(ProblemKind.Withdrawn);
+    public long FirstRequestId => (long)(Seed >> 4);
 
-    /// <summary>Whether a problem keeps the node from applying new entries.</summary>
-    public bool IsStale => Problems.All.Any(problem => problem.Kind == ProblemKind.Removed || problem.Kind.MakesStale());
+    /// <summary>Whether the node loses its data when it stops.</summary>
+    public bool IsInMemory { get; init; }
 
-    /// <summary>How many more voters may fail, as the NodeActor last counted them.</summary>
-    public int SpareVoters { get; set; }
+    /// <summary>Null if the node has no disk.</summary>
+    public ValueStore? Values { get; init; }
 
-    /// <summary>Tracks whether recent writes to the log were slow.</summary>
-    public SlowWriteDetector RecentWrites { get; } = new();
+    public FirstCatchUp CatchUp { get; } = new(files.RecoveredIndex);
 
-    /// <summary>Whether the state contains the whole log, and there is no leader that could send more.</summary>
-    public bool HasNothingToApply => Core is { Leader.IsNone: true, LastIndex: > 0 } core && State.AppliedIndex >= core.LastIndex;
+    /// <summary>A histogram of the recent flushes of the log.</summary>
+    public RecentDurations RecentFlushes { get; } = new();
+
+    public CoreStatus Core => election.Core;
+
+    public IReadOnlyList<MemberInfo> Members => election.Members;
+
+    public IReadOnlyList<MemberInfo> FirstMembers => election.FirstMembers;
+
+    public IEnumerable<MemberId> Voters => Members.Where(member => !member.IsLearner).Select(member => member.Id);
+
+    public int QuorumSize => (Voters.Count() / 2) + 1;
+
+    public int MaxMemberCount => election.MaxMemberCount;
+
+    public string? CommittedClientAddress => election.CommittedClientAddress;
+
+    public bool IsDetached => election.IsDetached;
+
+    public MembershipAnnouncement Announcement => election.Announcement;
+
+    public ClusterLineage Lineage => Announcement.Lineage;
+
+    public PublishedState State => storage.State;
+
+    public DiskSpace DiskSpace => storage.DiskSpace;
+
+    public long LogSizeBytes => storage.LogSizeBytes;
+
+    public bool NeedsReplacementState => storage.NeedsReplacementState;
+
+    public long ValueFilesBytes => maintenance.ValueFilesBytes;
+
+    public long CompactedLargeDelete => maintenance.CompactedLargeDelete;
+
+    public long UnmergeableDelete => maintenance.UnmergeableDelete;
+
+    public long PurgedRevision => maintenance.PurgedRevision;
+
+    public bool NeedsFullSnapshot => maintenance.NeedsFullSnapshot;
+
+    public bool IsMaintenanceBlocked => maintenance.IsBlocked;
+
+    public bool AreSnapshotsFailing => maintenance.AreSnapshotsFailing;
+
+    public int SpareVoters => service.SpareVoters;
+
+    public bool HasDivergedState => service.HasDivergedState;
+
+    public double IndexBacklog => service.IndexBacklog;
+
+    public bool IsStopping => lifecycle.IsStopping;
+
+    public bool IsStartingSlowly => lifecycle.StartProgress is not null;
 
     /// <summary>
     /// The startup progress, if startup is the reason why the node serves no requests. Null without a leader, because that reason takes
     /// precedence.
     /// </summary>
-    public string? Starting => Core.Leader.IsNone ? null : Problems.Find(ProblemKind.Starting)?.Description;
+    public string? Starting => Core.Leader.IsNone ? null : lifecycle.StartProgress;
 
-    /// <summary>A histogram of the recent flushes of the log.</summary>
-    public RecentDurations RecentFlushes { get; } = new();
+    /// <summary>Why the node is drained (sends its clients to the other members), or null if it serves them.</summary>
+    public NodeProblem? DrainReason => service.RemovalNotice ?? service.DrainNotice;
 
-    /// <summary>The node object, for <see cref="NodeStatus.Origin"/>.</summary>
-    public object? Origin { get; set; }
+    /// <summary>Whether something keeps the node from applying new entries.</summary>
+    public bool IsStale => service.RemovalNotice is not null || problems.All.Any(problem => problem.Kind.MakesStale());
 
-    public long LogSizeBytes { get; set; }
+    /// <summary>Whether this follower can catch up neither through the log nor through a snapshot.</summary>
+    public bool CannotCatchUp => election.IsDroppingEntries || maintenance.AreSnapshotsFailing;
 
-    /// <summary>Null if the node has no disk.</summary>
-    public ValueStore? Values { get; init; }
+    /// <summary>Whether the node serves no clients, because its state differs from that of other members.</summary>
+    public bool IsDivergent => revisions.IsInDoubt || service.HasDivergedState;
 
-    /// <summary>The size of the value files, as the MaintenanceActor last measured it.</summary>
-    public long ValueFilesBytes { get; set; }
-
-    /// <summary>
-    /// The revision to which the store is compacted, if that very revision deleted many keys, and otherwise zero. Their space is freed only
-    /// by compacting a later revision, which the leader does when space is short. The MaintenanceActor sets it.
-    /// </summary>
-    public long CompactedLargeDelete { get; set; }
+    /// <summary>Whether the on-disk part of the key index (<c>Index.Older</c>) has a file that cannot be read.</summary>
+    public bool IsIndexCorrupt => State.View.Index.Older.CorruptFile is not null;
 
     /// <summary>
-    /// Like <see cref="CompactedLargeDelete"/>, for a range delete whose tombstones do not fit on the disk. The leader then compacts a
-    /// later revision even if the store is not at its limit.
+    /// Whether the state is corrupt or diverged, so that the node needs a snapshot even if that contains no newer entries.
     /// </summary>
-    public long UnmergeableDelete { get; set; }
+    public bool IsStateUnusable => IsIndexCorrupt || storage.NeedsReplacementState;
 
-    /// <summary>Journal data that was deleted before this revision has been purged from the files. The MaintenanceActor sets it.</summary>
-    public long PurgedRevision { get; set; }
+    /// <summary>
+    /// The last index that the startup replay must apply. It decreases if a leader overwrites the end of the recovered log.
+    /// </summary>
+    public long ReplayEnd => Math.Min(RecoveredIndex, Core.LastIndex);
 
-    /// <summary>Whether the key index is corrupt, and only a full snapshot can repair it.</summary>
-    public bool NeedsFullSnapshot { get; set; }
+    /// <summary>Whether the state contains the whole log, and there is no leader that could send more.</summary>
+    public bool HasNothingToApply => Core is { Leader.IsNone: true, LastIndex: > 0 } core && State.AppliedIndex >= core.LastIndex;
 
-    /// <summary>Whether a corruption check has found that this node's state differs from the majority's. The NodeActor sets it.</summary>
-    public bool HasDivergedState { get; set; }
+    /// <summary>Whether the leader could be a new member that this node does not know yet.</summary>
+    public bool MayNotKnowItsLeader => Core is { CanVote: false } or { Leader.IsNone: true };
 
-    /// <summary>Whether the StorageActor is waiting for the snapshot that replaces a diverged state.</summary>
-    public bool NeedsReplacementState { get; set; }
-
-    /// <summary>How far the background maintenance of the key index is behind. Each unit halves the allowed write rate.</summary>
-    public double IndexBacklog { get; set; }
+    /// <summary>
+    /// Whether the node must assume that it was removed, because its log omits it and it has no leader, it has seen the removal committed,
+    /// or a peer has reported the removal. The first case arises after a restart, when the node cannot know whether the removal in its log
+    /// was committed.
+    /// </summary>
+    public bool SeemsRemoved => (election.IsUnlisted && Core.Leader.IsNone) || IsDetached || service.IsReportedRemoved;
 
     public NodeStatus Status
     {
         get
         {
             // An installed snapshot is published before the core is notified, so the applied index can be ahead of the core's indexes.
-            var (state, core) = (State, Core);
+            var state = State;
+            var core = Core;
             return new()
             {
-                ClusterId = clusterId,
+                ClusterId = ClusterId,
                 Self = GetSelf(Members),
                 Members = Members,
                 Role = core.Role,
@@ -205,9 +192,9 @@ internal sealed class ReplicaView(
                 ValueFilesSizeBytes = ValueFilesBytes,
                 CanVote = core.CanVote && core.HealthIssue is not (MemberHealthIssue.LostEntries or MemberHealthIssue.Superseded),
                 HealthIssue = core.HealthIssue,
-                Problems = Problems.Published,
+                Problems = problems.Published,
                 SpareVoters = SpareVoters,
-                Origin = Origin,
+                Origin = lifecycle.Origin,
                 FeatureLevel = state.View.Level,
             };
         }
@@ -218,87 +205,29 @@ internal sealed class ReplicaView(
         foreach (var member in Members)
             if (member.Id == id)
                 return member.Name;
-        foreach (var member in firstMembers)
+        foreach (var member in FirstMembers)
             if (member.Id == id)
                 return member.Name;
         return id.IsNone ? "nobody" : id.ToString();
     }
-
-    /// <summary>The members from the node's settings, or those that it found when it joined.</summary>
-    public IReadOnlyList<MemberInfo> FirstMembers => field ??= [.. firstMembers.Select(_addresses.Of)];
-
-    /// <summary>Whether the leader could be a new member that this node does not know yet.</summary>
-    public bool MayNotKnowItsLeader => Core is { CanVote: false } or { Leader.IsNone: true };
-
-    /// <summary>Whether this node was removed: a committed configuration contained it, and a later one does not.</summary>
-    public bool IsDetached => _isDetached;
-
-    /// <summary>
-    /// Whether the node must assume that it was removed, because its log omits it and it has no leader, it has seen the removal committed,
-    /// or a peer has reported the removal. The first case arises after a restart, when the node cannot know whether the removal in its log
-    /// was committed.
-    /// </summary>
-    public bool SeemsRemoved => (_isUnlisted && Core.Leader.IsNone) || _isDetached || IsReportedRemoved;
-
-    /// <summary>Whether a peer has reported this node's removal, and no leader has contacted the node since.</summary>
-    public bool IsReportedRemoved { get; set; }
-
-    /// <summary>
-    /// The announcement for incoming connections. Until this process has seen a configuration committed, it lists the first members
-    /// at index zero, from which no member concludes its removal.
-    /// </summary>
-    public MembershipAnnouncement Announcement { get; private set; } =
-        new(clusterId, Term: 0, Index: 0, [.. firstMembers.Select(member => member.Id)]);
-
-    public ClusterLineage Lineage => Announcement.Lineage;
-
-    /// <summary>Whether the node loses its data when it stops.</summary>
-    public bool IsInMemory { get; init; }
 
     /// <summary>
     /// Whether a peer's announced membership shows that this node was removed: it omits this node and is newer than this node's whole log.
     /// An older membership could predate this node's addition.
     /// </summary>
     public bool IsRemovedBy(MembershipAnnouncement? announcement) =>
-        announcement?.ClusterId == clusterId && !announcement.Members.Contains(self.Id) && !_isUnlisted
+        announcement?.ClusterId == ClusterId && !announcement.Members.Contains(self.Id) && !election.IsUnlisted
         && Core is { LastIndex: > 0 } core && (announcement.Term, announcement.Index).CompareTo((core.LastTerm, core.LastIndex)) > 0;
 
-    /// <summary>Records the configuration in use. <see cref="Members"/> changes only once a configuration is committed.</summary>
-    public void ApplyConfiguration(ConfigurationInUse configuration)
-    {
-        _maxMemberCount = Math.Max(_maxMemberCount, configuration.Latest.Members.Length);
-        _isUnlisted = OmitsSelf(configuration.Latest);
-        if (configuration.Latest.Lineage?.Cluster.Id == clusterId) _recordedLineage = configuration.Latest.Lineage;
-        if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
-        _members = ToMemberInfos(configuration.Latest);
-        Announce(new(clusterId, Core.LastTerm, Core.LastIndex, [.. configuration.Latest.Members.Select(member => member.Id)]));
-        CommittedClientAddress = configuration.Latest.Find(self.Id)?.Contact.ClientAddress;
+    public MemberInfo ToMemberInfo(ClusterMember member) => election.ToMemberInfo(member);
 
-        // A joining node may replay a configuration from before it was added, so a missing entry means removal only if the node was listed
-        // earlier, or can already vote.
-        _isDetached = configuration.Latest.Find(self.Id) is null && (_wasMember || Core.CanVote);
-        _wasMember |= configuration.Latest.Find(self.Id) is not null;
-        MembersChanged?.Invoke();
-    }
+    public bool HasLateWrite(TimeSpan now) => storage.RecentWrites.HasLateWrite(now);
 
-    /// <inheritdoc cref="AdvertisedAddresses.Of(ClusterMember)"/>
-    public MemberInfo ToMemberInfo(ClusterMember member) => _addresses.Of(member);
+    public bool AreWritesSlow(TimeSpan now) => storage.RecentWrites.AreSlow(now);
 
-    private void Announce(MembershipAnnouncement membership) => Announcement = membership with
-    {
-        Lineage = ClusterLineage.Of(new(clusterId, _core.BootstrapId), _recordedLineage), HasLeader = !_core.Leader.IsNone,
-    };
-
-    private void OnPublished()
-    {
-        CatchUp.Update(_core, _state);
-        RemoteAccess?.Update(this);
-    }
-
-    private bool OmitsSelf(Membership membership) => !membership.Members.IsEmpty && membership.Find(self.Id) is null;
-
-    private MemberInfo[] ToMemberInfos(Membership membership) =>
-        [.. membership.Members.Select(ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
+    /// <summary>Converts a role change to the form that the operator's role scripts receive.</summary>
+    public ScriptRole RoleAt(RoleChange change) =>
+        new(change.To == Role.Leader, change.Leader.IsNone ? "" : NameOf(change.Leader), Fence.FromTerm(change.Term));
 
     /// <summary>
     /// Returns this node's entry with its configured addresses or, if one of those is a wildcard, with the addresses that others dial.
@@ -309,24 +238,5 @@ internal sealed class ReplicaView(
             if (member.Id == self.Id)
                 return _hasWildcard ? member with { Name = self.Name } : self with { IsLearner = member.IsLearner };
         return _hasWildcard ? FirstMembers.First(member => member.Id == self.Id) : self;
-    }
-
-    /// <summary>Converts a role change to the form that the operator's role scripts receive.</summary>
-    public ScriptRole RoleAt(RoleChange change) =>
-        new(change.To == Role.Leader, change.Leader.IsNone ? "" : NameOf(change.Leader), Fence.FromTerm(change.Term));
-
-    /// <summary>Notifies the listeners, unless <see cref="SuppressNotifications"/> was called.</summary>
-    public void NotifyRoleChanged(RoleChange change)
-    {
-        lock (_notificationLock)
-        {
-            if (!_areNotificationsSuppressed) RoleChanged?.Invoke(change);
-        }
-    }
-
-    /// <summary>Suppresses role notifications from now on, so that listeners do not act on an election won during shutdown.</summary>
-    public void SuppressNotifications()
-    {
-        lock (_notificationLock) _areNotificationsSuppressed = true;
     }
 }

@@ -1,4 +1,6 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using Microsoft.Extensions.Logging;
 
@@ -25,7 +27,9 @@ internal static class RecoveredEntries
 /// The commit index is not persisted, so a start has three phases: the node waits for a leader, replays its own log up to <c>ReplayEnd</c>,
 /// and then catches up with the entries that it has missed. All timestamps are measured from the first call of <see cref="Update"/>.
 /// </remarks>
-internal sealed class StartProgress(Replica replica, bool isLongReplay)
+internal sealed class StartProgress(
+    ReplicaView replica, ElectionOptions electionOptions, LifecycleStatus lifecycleStatus, ValueStore? valueStore, ProblemRegistry problems,
+    ILogger logger, bool isLongReplay)
 {
     public static readonly TimeSpan LogPeriod = TimeSpan.FromSeconds(3);
 
@@ -40,10 +44,10 @@ internal sealed class StartProgress(Replica replica, bool isLongReplay)
     /// <summary>
     /// How long a replay may lack a leader, or be blocked, before startup stops waiting for it. It allows for an election.
     /// </summary>
-    private readonly TimeSpan _gracePeriod = TimeSpan.FromSeconds(1) + (3 * replica.Options.Election.Timeout);
+    private readonly TimeSpan _gracePeriod = TimeSpan.FromSeconds(1) + (3 * electionOptions.Timeout);
 
     /// <summary>The last index in the node's snapshot, after which the replay begins.</summary>
-    private readonly long _firstIndex = replica.Storage.Durable.Snapshot.Index;
+    private readonly long _firstIndex = replica.FirstSnapshot.Index;
 
     /// <summary>The applied index that the previous update saw.</summary>
     private long _appliedIndex;
@@ -80,14 +84,16 @@ internal sealed class StartProgress(Replica replica, bool isLongReplay)
     /// <param name="now">The time since the first call.</param>
     public void Update(TimeSpan now)
     {
-        var (view, applied) = (replica.View, replica.View.State.AppliedIndex);
-        var (hasLeader, replayEnd) = (!view.Core.Leader.IsNone, replica.ReplayEnd);
-        if (applied != _appliedIndex) (_appliedIndex, _advancedAt) = (applied, now);
+        var applied = replica.State.AppliedIndex;
+        var hasLeader = !replica.Core.Leader.IsNone;
+        var replayEnd = replica.ReplayEnd;
+        if (applied != _appliedIndex) _advancedAt = now;
+        _appliedIndex = applied;
         if (hasLeader) _leaderSeenAt = now;
         else _lastLeaderlessAt = now;
 
         // Neither cause of blocking applies: no unreadable value (Values.Blocking), and no failed snapshot installation (CannotCatchUp).
-        if (view.Values?.Blocking is null && view.Problems.Find(ProblemKind.CannotCatchUp) is null) _unblockedAt = now;
+        if (valueStore?.Blocking is null && !replica.CannotCatchUp) _unblockedAt = now;
 
         // Stop waiting for a blocked node, which reports its own problem and must finish starting to accept the operator's commands.
         var isBlocked = now - _unblockedAt > _gracePeriod;
@@ -102,20 +108,28 @@ internal sealed class StartProgress(Replica replica, bool isLongReplay)
         var isSlow = (isLongReplay && isReplaying) || (now - _lastLeaderlessAt > s_quietTime && (isReplaying || applied < LeaderIndex));
         if (!isSlow || isBlocked)
         {
-            view.Problems.Clear(ProblemKind.Starting);
-            if (HasStarted) replica.Logger.LogInformation("{Node} has started and is serving reads", replica.Name);
+            End();
+            if (HasStarted) logger.LogInformation("{Node} has started and is serving reads", replica.Name);
             return;
         }
 
         var progress = $"{replica.Name}{EtcdErrors.Starting}{Describe(hasLeader, applied, replayEnd)}.";
-        view.Problems.Set(new(
+        lifecycleStatus.StartProgress = progress;
+        problems.Set(new(
             ProblemKind.Starting, progress,
             hasLeader ? "Wait, or use another member." : "Check that a majority of the members is running and connected."));
 
         // A missing leader is reported as a separate problem.
         if (!hasLeader || now < _nextLogAt) return;
         _nextLogAt = now + LogPeriod;
-        replica.Logger.LogInformation("{Progress}", progress.TrimEnd('.'));
+        logger.LogInformation("{Progress}", progress.TrimEnd('.'));
+    }
+
+    /// <summary>Stops reporting the progress.</summary>
+    public void End()
+    {
+        lifecycleStatus.StartProgress = null;
+        problems.Clear(ProblemKind.Starting);
     }
 
     private string Describe(bool hasLeader, long applied, long replayEnd)

@@ -10,7 +10,7 @@ namespace ActorQuorum.Requests;
 /// machine detects duplicates, so that the node can safely retry the command after a leader change. Each command also carries the *floor*,
 /// the lowest number that is still pending, so that older results can be discarded.
 /// </summary>
-internal sealed class NodeWriteSession(Replica replica, PendingRequests pending)
+internal sealed class NodeWriteSession(ReplicaView replica, PendingRequests pending)
 {
     /// <summary>The request ID for each sequence number from the floor upwards.</summary>
     private readonly Dictionary<long, long> _requestIds = [];
@@ -34,7 +34,7 @@ internal sealed class NodeWriteSession(Replica replica, PendingRequests pending)
         else
         {
             while (_floor < _nextNumber && Find(_floor) is null) _requestIds.Remove(_floor++);
-            var number = new WriteNumber((long)replica.Seed, _nextNumber, _floor, replica.View.State.AppliedIndex) { IsFromNode = true };
+            var number = new WriteNumber((long)replica.Seed, _nextNumber, _floor, replica.State.AppliedIndex) { IsFromNode = true };
 
             // If the payload has spare bytes in front (headroom), write the number there instead of copying the payload.
             request.SequencedPayload = request.OwnsHeadroom

@@ -13,13 +13,13 @@ namespace ActorQuorum.Requests;
 /// for a leader, and decides whether a failed attempt can be retried. Each request completes exactly once: with a result, with an error or
 /// by cancellation.
 /// </summary>
-internal sealed class PendingRequests(Replica replica)
+internal sealed class PendingRequests(
+    ReplicaView replica, LimitOptions limits, MemberHealth health, MemoryBudget memory, NodeMetrics metrics)
 {
     private static readonly Hold s_tooManyLargeRequests = new(
         QuorumError.Overloaded,
         "overloaded: earlier large requests are using the available memory; retry, or send fewer at a time", CanWait: true);
 
-    private readonly LimitOptions _limits = replica.Options.Limits;
     private readonly Dictionary<long, Request> _byId = [];
     private readonly SortedDictionary<long, Request> _waiting = [];
 
@@ -36,9 +36,9 @@ internal sealed class PendingRequests(Replica replica)
     private TimeSpan _firstDeadline = TimeSpan.MaxValue;
 
     /// <summary>The cluster size. The limits scale with it, because every member can forward its requests to this node.</summary>
-    public int MemberCount { get; set; } = replica.View.Members.Count;
+    public int MemberCount { get; set; } = replica.Members.Count;
 
-    public long MaxRequests => (long)_limits.PendingRequests * MemberCount;
+    public long MaxRequests => (long)limits.PendingRequests * MemberCount;
 
     public int Count => _byId.Count;
 
@@ -46,7 +46,7 @@ internal sealed class PendingRequests(Replica replica)
     /// Whether the limit is reached. This can happen even though each member limits its own requests: when clients cancel, their
     /// member admits new requests while the old ones are still pending on the leader.
     /// </summary>
-    public bool IsFull => _byId.Count >= MaxRequests || _sizeBytes >= _limits.PendingSizeBytes * MemberCount;
+    public bool IsFull => _byId.Count >= MaxRequests || _sizeBytes >= limits.PendingSizeBytes * MemberCount;
 
     public int WaitingCount => _waiting.Count;
 
@@ -59,7 +59,7 @@ internal sealed class PendingRequests(Replica replica)
     /// <summary>
     /// The budget for large results. It is part of a budget that survives an in-process restart, so release all of it when the actors stop.
     /// </summary>
-    public MemoryBudget Memory { get; } = replica.Memory.CreateShare(divisor: 1);
+    public MemoryBudget Memory { get; } = memory.CreateShare(divisor: 1);
 
     /// <summary>
     /// Limits the total size of the large requests in progress, because each is copied several times. Returns null to admit the request, or
@@ -69,7 +69,7 @@ internal sealed class PendingRequests(Replica replica)
     {
         var sizeBytes = request.Payload.Length;
         if (sizeBytes <= MemoryBudget.SmallBytes || request.IsCountedAsLarge) return null;
-        if (_largeRequestBytes > 0 && _largeRequestBytes + sizeBytes > replica.Memory.Heap?.RequestWindowBytes)
+        if (_largeRequestBytes > 0 && _largeRequestBytes + sizeBytes > memory.Heap?.RequestWindowBytes)
             return s_tooManyLargeRequests;
         (request.IsCountedAsLarge, _largeRequestBytes) = (true, _largeRequestBytes + sizeBytes);
         return null;
@@ -230,7 +230,7 @@ internal sealed class PendingRequests(Replica replica)
         if (!Remove(request)) return;
         if (request.MayBeApplied && error != QuorumError.OutcomeUnknown)
             (error, message) = (QuorumError.OutcomeUnknown, $"the command may or may not take effect, and its retry failed: {message}");
-        replica.Metrics.RecordFailure(error);
+        metrics.RecordFailure(error);
         FailedCommandCount += request.LocalCallerCount;
         request.ReplyTo.Fail(error, message);
     }
@@ -256,7 +256,7 @@ internal sealed class PendingRequests(Replica replica)
 
             var waited = request.Timeout - (request.Deadline - request.OverdueAt);
             var (error, message) = ExplainTimeout(request, leader, $"{waited.TotalSeconds:0.###} s");
-            if (request.Hold is not { Reason: not null } && FindStartupProblem(leader) is { } start)
+            if (request.Hold is not { Reason: not null } && !leader.IsNone && health.FindSlowStart(leader) is { } start)
                 message = error == QuorumError.OutcomeUnknown
                     ? $"{start.Description} The command may or may not take effect: read the data before you retry."
                     : start.ToString();
@@ -283,10 +283,6 @@ internal sealed class PendingRequests(Replica replica)
         [.. _byId.Values.Where(request => request.Stage is RequestStage.Forwarded or RequestStage.InCore)];
 
     public ImmutableArray<Request> All() => [.. _byId.Values];
-
-    /// <summary>Returns the startup problem of this node or of its leader, if startup is what delays the requests.</summary>
-    private MemberProblem? FindStartupProblem(MemberId leader) => leader.IsNone ? null : replica.View.Problems.Published
-        .FirstOrDefault(problem => (problem.Member == replica.Self || problem.Member == leader) && problem.Is(ProblemKind.Starting));
 
     private (QuorumError, string) ExplainTimeout(Request request, MemberId leader, string timeout) => request switch
     {

@@ -101,6 +101,9 @@ internal sealed class KeyValueStore
     /// <summary>The mutable key index, including compacted versions that have not been freed yet. The next command changes it.</summary>
     public KeyIndex Index => _state.Index;
 
+    /// <inheritdoc cref="KeyIndex.DeferredBytes"/>
+    public long DeferredIndexBytes => Index.DeferredBytes;
+
     public long Revision => _state.Revision;
 
     /// <summary>The oldest revision that can be read, or -1 before the first compaction.</summary>

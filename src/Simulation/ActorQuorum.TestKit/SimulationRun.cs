@@ -284,7 +284,7 @@ public sealed class SimulationRun
                 () => Cluster.RepairsInProgress == 0 && Cluster.Members.All(node => node.CanVote && !Cluster.IsOutdated(node)),
                 "every node may vote again", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
-            Cluster.RunUntil(() => Cluster.Members.All(node => !node.Actors!.Replica.IsDivergent), "every member serves", SettleSeconds);
+            Cluster.RunUntil(() => Cluster.Members.All(node => !node.Actors!.View.IsDivergent), "every member serves", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);
             Cluster.RunUntil(HasFinalFeatureLevel, "the feature level has risen", SettleSeconds);
             _priorityInvariant?.Require();

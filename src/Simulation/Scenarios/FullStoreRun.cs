@@ -176,7 +176,7 @@ internal sealed class FullStoreRun
         Cluster.RunUntilConverged(SettleSeconds);
         Cluster.RunUntil(
             () => Cluster.Nodes.All(node =>
-                node.IsRunning && node.CanVote && node.Actors!.View.Problems.Find(ProblemKind.CannotCatchUp) is null),
+                node.IsRunning && node.CanVote && !node.Actors!.View.CannotCatchUp),
             "every member has caught up, and may vote", SettleSeconds);
         Cluster.RunUntilValueFilesAreHealthy(SettleSeconds);
         Cluster.RunUntilConverged(SettleSeconds);

@@ -34,6 +34,33 @@ public sealed partial class LayerTests
     }
 
     [Fact]
+    public void Only_code_that_assembles_a_node_uses_the_whole_replica()
+    {
+        string[] assemblers =
+        [
+            "Replica", "QuorumNode", "RaftInstance", "RaftActors", "RaftInstruments", "NodeActor", "ElectionActor", "StorageActor",
+            "MaintenanceActor", "IndexMaintenance", "ValueFileMaintenance",
+        ];
+
+        FolderGraph.Read("ActorQuorum").Where(use => use.Used == "ActorQuorum.Replicas.Replica")
+            .Select(use => use.User.Split('.')[^1]).Distinct().Except(assemblers).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("ElectionStatus", "ElectionActor", "Actors/Election")]
+    [InlineData("StorageStatus", "StorageActor", "Actors/Storage")]
+    [InlineData("MaintenanceStatus", "MaintenanceActor", "Actors/Indexes Actors/Values Actors/Snapshots Actors/Maintenance")]
+    [InlineData("ServiceStatus", "NodeActor", "BackgroundTasks/Admission BackgroundTasks/Alarms BackgroundTasks/Members")]
+    public void Only_its_owner_holds_a_writable_status(string status, string actor, string folders)
+    {
+        string[] allowed = [.. folders.Split(' '), "Replicas", "Node/Instances"];
+        var uses = FolderGraph.Read("ActorQuorum").Where(use => use.Used == $"ActorQuorum.Replicas.{status}").ToList();
+
+        uses.ShouldContain(use => use.From == allowed[0]);
+        uses.Where(use => use.User != $"ActorQuorum.Actors.{actor}" && !allowed.Contains(use.From)).ShouldBeEmpty();
+    }
+
+    [Fact]
     public void Requests_know_the_key_index_only_through_its_interface()
     {
         string[] contract = ["IKeyReader", "IKeyIndex", "IndexSlot", "LiveKeys", "KeySizes", "StoredBytes", "Lease", "LeaseTable"];

@@ -11,8 +11,8 @@ public sealed class IdempotencyBugs(ITestOutputHelper output) : KnownBugs(output
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("idempotency key expires with the sessions",
-            new Edit("src/ActorQuorum/BackgroundTasks/Compaction/DeduplicationExpiry.cs", "_limits.IdempotencyKeyTime",
-                "_limits.WriteSessionTime")),
+            new Edit("src/ActorQuorum/BackgroundTasks/Compaction/DeduplicationExpiry.cs", "limits.IdempotencyKeyTime",
+                "limits.WriteSessionTime")),
         Bug("idempotency key accepted for another request", new Edit(Writes + "IdempotencyKeys.cs", "stored.Write == write", "true")),
     ];
 

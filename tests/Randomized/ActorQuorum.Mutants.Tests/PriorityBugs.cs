@@ -12,8 +12,8 @@ public sealed class PriorityBugs(ITestOutputHelper output) : KnownBugs(output)
     [
         Bug("leadership handed to an equal priority",
             new Edit(Priorities,
-                "follower.Priority > replica.Options.Election.Priority && IsVoting(follower)",
-                "follower.Priority >= replica.Options.Election.Priority && IsVoting(follower)"),
+                "follower.Priority > options.Priority && IsVoting(follower)",
+                "follower.Priority >= options.Priority && IsVoting(follower)"),
             new Edit(Priorities, "&& IsFullyConnected(follower, now)", "")),
         Bug("former leader never asks for the leadership again",
             new Edit(Priorities, "now + s_resignation", "now + (s_resignation * 1000)")),

@@ -10,12 +10,12 @@ public sealed class ProcessorBugs(ITestOutputHelper output) : KnownBugs(output)
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        Bug("handlers run before the log is applied", new(Gate, "replica.View.State.AppliedIndex >= _readIndex", "_readIndex >= 0")),
+        Bug("handlers run before the log is applied", new(Gate, "replica.State.AppliedIndex >= _readIndex", "_readIndex >= 0")),
         Bug("writes overtake running handlers", new(Gate, "(_commands.Count == 0 && !isForProcessor)", "!isForProcessor")),
         Bug("outcomes outlive a refused write that they have read",
             new("src/ActorQuorum/StateMachine/OutcomeCommands.cs", "outcome.Writes.Count > 0 &&", "outcome.Writes.Count < 0 &&")),
         Bug("snapshot between the parts of an outcome",
-            new("src/ActorQuorum/Actors/Storage/SnapshotTrigger.cs", "replica.Store.Outcomes.Parts.IsOpenAt(_applied.Index)", "false")),
+            new("src/ActorQuorum/Actors/Storage/SnapshotTrigger.cs", "store.Outcomes.Parts.IsOpenAt(_applied.Index)", "false")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

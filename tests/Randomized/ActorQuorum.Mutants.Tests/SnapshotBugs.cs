@@ -13,8 +13,8 @@ public sealed class SnapshotBugs(ITestOutputHelper output) : KnownBugs(output)
     [
         Bug("snapshot index lags behind its contents",
             new Edit(Storage,
-                "new TakeSnapshot(replica.Store.Files.CaptureOwn(), _metadata)",
-                "new TakeSnapshot(replica.Store.Files.CaptureOwn(), _metadata with { Index = _metadata.Index - 1 })")),
+                "new TakeSnapshot(store.Files.CaptureOwn(), _metadata)",
+                "new TakeSnapshot(store.Files.CaptureOwn(), _metadata with { Index = _metadata.Index - 1 })")),
         Bug("snapshot records the first configuration instead of the latest",
             new Edit("src/ActorQuorum.Core/Raft/Log/SnapshotMetadata.cs",
                 "membership = Membership.Decode(entry.Payload.Span);",

@@ -14,7 +14,7 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         new("batch reported as durable without a flush",
-            new Edit(Actor, "Log.Write(_writing), Flush,", "Log.Write(_writing), static () => { },")),
+            new Edit(Actor, "log.Write(_writing), Flush,", "log.Write(_writing), static () => { },")),
         new("flush does not reach the disk", new Edit(Log, "private void Sync() { _file.Flush();", "private void Sync() {")),
         new("torn tail accepted",
             new Edit(Record,
@@ -24,7 +24,7 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
         new("damage to durable records mistaken for a torn tail",
             new Edit(Recovery, "if (Math.Max(SyncedBytes, mark) > end)", "if (mark < 0)")),
         new("no sync mark after the last batch of an idle log",
-            new Edit(Actor, "_disk.Run(replica.Log.WriteSyncMark, Flush,", "_disk.Run(static () => { }, Flush,"))
+            new Edit(Actor, "_disk.Run(log.WriteSyncMark, Flush,", "_disk.Run(static () => { }, Flush,"))
         {
             Nodes = 3, Faults = ["DamageLog", "Partition"],
         },

@@ -14,7 +14,7 @@ public sealed class UpgradeBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("level raised without an older member",
             new Edit(Rollout, "supported ?? 0", "supported is null ? 0 : level")),
         Bug("new command logged before the level has risen",
-            new Edit(Rollout, "return needed <= Level", "return needed <= _commands.SupportedLevel")),
+            new Edit(Rollout, "return needed <= Level", "return needed <= commands.SupportedLevel")),
         Bug("level lost when a snapshot is restored",
             new Edit("src/ActorQuorum/StateMachine/StoreState.cs", "_level = restored.Level;", "")),
     ];

@@ -17,10 +17,11 @@ namespace ActorQuorum.Actors.Election;
 /// give-up</c>, which appends a <see cref="DiscardValuesCommand"/> that discards the value and rejects the blocked entry. A blocked state
 /// machine would never reach that later command by itself.
 /// </remarks>
-internal sealed class DiscardCommandTracker(ActorHost host, Replica replica, RaftCore core)
+internal sealed class DiscardCommandTracker(
+    ActorHost host, ReplicaView replica, ImmutableArray<LoggedDiscard> loggedDiscards, RaftCore core)
 {
     private readonly List<long> _proposedInTurn = [];
-    private ImmutableArray<LoggedDiscard> _logged = replica.Storage.DiscardCommands;
+    private ImmutableArray<LoggedDiscard> _logged = loggedDiscards;
     private ImmutableArray<LoggedDiscard> _reported = [];
 
     /// <summary>
@@ -31,7 +32,7 @@ internal sealed class DiscardCommandTracker(ActorHost host, Replica replica, Raf
     public Propose Admit(Propose propose)
     {
         if (DiscardValuesCommand.Decode(propose.Payload.Span) is not { BlockedIndex: not 0 and var blocked } command) return propose;
-        var canReject = blocked > replica.View.State.AppliedIndex && blocked <= core.Log.LastIndex && !_proposedInTurn.Contains(blocked)
+        var canReject = blocked > replica.State.AppliedIndex && blocked <= core.Log.LastIndex && !_proposedInTurn.Contains(blocked)
             && !IsRejected(blocked);
         _proposedInTurn.Add(blocked);
         return canReject ? propose : propose with { Payload = (command with { BlockedIndex = 0 }).Encode() };
@@ -68,6 +69,6 @@ internal sealed class DiscardCommandTracker(ActorHost host, Replica replica, Raf
     /// Returns whether the command is still to be applied: it is beyond the applied index, and has not been overwritten in the log. If a
     /// received snapshot has replaced its entry (the index is at most <c>BaseIndex</c>), it stays pending until that snapshot is installed.
     /// </summary>
-    private bool IsPending(LoggedDiscard logged) => logged.Index > replica.View.State.AppliedIndex
+    private bool IsPending(LoggedDiscard logged) => logged.Index > replica.State.AppliedIndex
         && (logged.Index <= core.Log.BaseIndex || (logged.Index <= core.Log.LastIndex && core.Log.TermAt(logged.Index) == logged.Term));
 }

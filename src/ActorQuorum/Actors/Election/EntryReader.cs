@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using Akka.Actor;
@@ -14,7 +16,7 @@ namespace ActorQuorum.Actors.Election;
 /// has its own thread, so that it delays neither the actors nor a flush. The queue is bounded, because the state machine and each follower
 /// have at most one read pending.
 /// </summary>
-internal sealed class EntryReader(ActorHost host, Replica replica)
+internal sealed class EntryReader(ActorHost host, ReplicaView replica, LimitOptions limits, ILogStore log, ILogger logger)
 {
     private readonly Queue<LogRead> _reads = new();
     private IDiskThread? _thread;
@@ -46,11 +48,11 @@ internal sealed class EntryReader(ActorHost host, Replica replica)
     {
         try
         {
-            return replica.Log.Read(group: 0, read.From, read.Last, replica.Options.Limits.AppendSizeBytes);
+            return log.Read(group: 0, read.From, read.Last, limits.AppendSizeBytes);
         }
-        catch (IOException corruption) when (read.From <= replica.View.State.AppliedIndex)
+        catch (IOException corruption) when (read.From <= replica.State.AppliedIndex)
         {
-            replica.StorageLogger.LogError(
+            logger.LogError(
                 "{Node} cannot read entry {Index} from its log, so it will send a snapshot instead. Check the disk. {Reason}",
                 replica.Name, read.From, corruption.Message);
             host.Election.Tell(new EntryUnusable(read.From));

@@ -1,9 +1,13 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks.Members;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using Akka.Actor;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;
 
@@ -19,7 +23,9 @@ namespace ActorQuorum.Actors.Election;
 /// leader's current one.</item>
 /// </list>
 /// </remarks>
-internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
+internal sealed class FollowerDiskSpaceGuard(
+    ActorHost host, ReplicaView replica, NodeOptions options, MemberHealth health, ElectionStatus electionStatus,
+    DiskSpaceMonitor? diskSpace, IPeers peers, ProblemRegistry problems, ILogger logger)
 {
     private const int SmallMessageBytes = 96 << 10;
 
@@ -28,7 +34,7 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
 
     private static readonly TimeSpan s_snapshotRequestDelay = TimeSpan.FromSeconds(15);
 
-    private readonly FullDiskResync _resync = new(replica);
+    private readonly FullDiskResync _resync = new(replica, options, peers, logger);
 
     /// <summary>The bytes accepted in the actor's current mailbox batch, which the disk budget does not include yet.</summary>
     private long _acceptedBytes;
@@ -40,7 +46,7 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
     /// <summary>Returns false if the message must be dropped. <paramref name="lastIndex"/> is the end of this node's log.</summary>
     public bool Accepts(AppendEntries append, long lastIndex, TimeSpan now)
     {
-        if (replica.Disk is not { } disk || append.Entries is not [.., var last]) return true;
+        if (diskSpace is not { } disk || append.Entries is not [.., var last]) return true;
         if (last.Index > lastIndex && _resync.ShouldDrop(append, lastIndex, now)) return false;
         var sizeBytes = 0L;
         foreach (var entry in append.Entries) sizeBytes += entry.SizeBytes;
@@ -49,9 +55,9 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
         // wait must leave three quarters of it free, because writing a snapshot needs half. They can wait if the quorum does not need this
         // node, or if they are already committed and the log is long enough for a snapshot to trim it. Other entries need to leave only
         // enough space for small messages.
-        var quarterBytes = replica.Options.Log.ReserveBytes / 4;
-        var isNotNeededForQuorum = replica.IsFullAndDispensable(replica.Self);
-        var canWait = isNotNeededForQuorum || (last.Index <= append.CommitIndex && replica.View.LogSizeBytes > disk.LogBytes);
+        var quarterBytes = options.Log.ReserveBytes / 4;
+        var isNotNeededForQuorum = health.IsFullAndDispensable(replica.Self);
+        var canWait = isNotNeededForQuorum || (last.Index <= append.CommitIndex && replica.LogSizeBytes > disk.LogBytes);
         var keepFreeBytes = canWait ? 3 * quarterBytes : Math.Min(quarterBytes, MaxKeptBytes);
         var isSmall = !isNotNeededForQuorum && sizeBytes <= Math.Min(SmallMessageBytes, quarterBytes / 2);
 
@@ -77,8 +83,11 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
             _requestSnapshotAt = now + s_snapshotRequestDelay;
         }
         if (now >= _requestSnapshotAt && append.CommitIndex > lastIndex) RequestSnapshot(append.CommitIndex, now);
-        if (replica.View.Problems.Find(ProblemKind.CannotCatchUp) is not null) return false;
-        replica.View.Problems.Set(new(
+        electionStatus.IsDroppingEntries = true;
+
+        // The reason why snapshots fail is more useful to the operator.
+        if (replica.AreSnapshotsFailing) return false;
+        problems.Set(new(
             ProblemKind.CannotCatchUp, $"{replica.Name} is behind, because its disk has no free space for more log entries.",
             "Free up space on its disk, enlarge the disk, or delete keys and compact. The member then catches up automatically."));
         return false;
@@ -89,14 +98,15 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
         _acceptedBytes = 0;
         if (_droppedIndex == 0 || lastIndex < _droppedIndex) return;
         _droppedIndex = 0;
-        replica.View.Problems.Clear(ProblemKind.CannotCatchUp);
+        electionStatus.IsDroppingEntries = false;
+        problems.Clear(ProblemKind.CannotCatchUp);
     }
 
     private void RequestSnapshot(long index, TimeSpan now)
     {
-        var leader = replica.View.Core.Leader;
+        var leader = replica.Core.Leader;
         if (leader.IsNone) return;
         _requestSnapshotAt = now + s_snapshotRequestDelay;
-        replica.Peers.Send(leader, new SnapshotWanted(index));
+        peers.Send(leader, new SnapshotWanted(index));
     }
 }

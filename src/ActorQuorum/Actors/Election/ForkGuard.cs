@@ -1,7 +1,9 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;
 
@@ -17,7 +19,9 @@ namespace ActorQuorum.Actors.Election;
 /// stopped until an operator decides. Otherwise a restart is enough: the state is then that of the snapshot, and a leader can replace later
 /// entries as usual.
 /// </remarks>
-internal sealed class ForkGuard(Replica replica, RaftCore core)
+internal sealed class ForkGuard(
+    ReplicaView replica, NodeOptions options, SnapshotFiles? snapshotFiles, RevisionCheck revisions, PermanentStop permanentStop,
+    ILogger logger, RaftCore core)
 {
     /// <exception cref="HistoryForkedException">The input contradicts a committed entry.</exception>
     public void Check(RaftInput input)
@@ -51,8 +55,8 @@ internal sealed class ForkGuard(Replica replica, RaftCore core)
 
     private void OnReplacing(long index)
     {
-        if (!replica.Revisions.TruncateFrom(index)) return;
-        replica.Logger.LogError(
+        if (!revisions.TruncateFrom(index)) return;
+        logger.LogError(
             "{Node} is replacing its log from entry {Index} on, which it had applied before its restart. The leader lacks those entries, "
             + "probably because disks were rolled back, so any writes in them are lost (docs/reference/recovery.md).", replica.Name, index);
     }
@@ -107,7 +111,7 @@ internal sealed class ForkGuard(Replica replica, RaftCore core)
     /// </summary>
     private bool HasWritesFrom(long index)
     {
-        if (index < core.Log.FirstLoadedIndex || index <= replica.Snapshots?.Newest?.Header.Index) return true;
+        if (index < core.Log.FirstLoadedIndex || index <= snapshotFiles?.Newest?.Header.Index) return true;
         for (; index <= core.CommitIndex; index++)
             if (core.Log[index].Kind == EntryKind.Command)
                 return true;
@@ -120,9 +124,9 @@ internal sealed class ForkGuard(Replica replica, RaftCore core)
 
     private HistoryForkedException Halt(MemberId leader)
     {
-        if (replica.Snapshots is null) return new(Describe(leader));
-        var root = replica.Options.DataDirectory;
-        return new(replica.StayStopped(
+        if (snapshotFiles is null) return new(Describe(leader));
+        var root = options.DataDirectory;
+        return new(permanentStop.Record(
             $"{Describe(leader)} {root} may hold the only copy of acknowledged writes, so {replica.Name} stays stopped. "
             + "To keep its data, stop all members, copy their data directories, and run `aq recover` on this one. "
             + $"If the other members have a quorum and you prefer their data, move {root} away and start this node with cluster.join "

@@ -1,4 +1,6 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm;
@@ -19,7 +21,7 @@ namespace ActorQuorum.Actors.Election;
 /// <item>If commits stop, the cluster may need this member, so it accepts entries again and retries later.</item>
 /// </list>
 /// </remarks>
-internal sealed class FullDiskResync(Replica replica)
+internal sealed class FullDiskResync(ReplicaView replica, NodeOptions options, IPeers peers, ILogger logger)
 {
     /// <summary>How long to wait for each commit after the first. The cluster may be idle, or may have lost a member.</summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(8);
@@ -33,9 +35,9 @@ internal sealed class FullDiskResync(Replica replica)
     /// <summary>
     /// The time within which the other members must commit the first dropped entry. If they do not, the quorum needs this member.
     /// </summary>
-    private TimeSpan FirstCommitTimeout => replica.Options.Election.Timeout;
+    private TimeSpan FirstCommitTimeout => options.Election.Timeout;
 
-    private bool IsMaintenanceBlocked => replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+    private bool IsMaintenanceBlocked => replica.IsMaintenanceBlocked;
 
     /// <summary>Returns whether to drop the leader's entries.</summary>
     public bool ShouldDrop(AppendEntries append, long lastIndex, TimeSpan now)
@@ -64,10 +66,10 @@ internal sealed class FullDiskResync(Replica replica)
     /// <summary>Starts an attempt if the obsolete data in the key index and the value files is at least the disk reserve.</summary>
     private void BeginIfWorthIt(long lastIndex, TimeSpan now)
     {
-        var view = replica.View.State.View;
+        var view = replica.State.View;
         var garbageBytes = IndexDiskUsage.Of(view.Index)
-            .GarbageBytes + Math.Max(0, replica.View.ValueFilesBytes - view.Index.Sizes.DiskBytes);
-        if (garbageBytes >= replica.Options.Log.ReserveBytes)
+            .GarbageBytes + Math.Max(0, replica.ValueFilesBytes - view.Index.Sizes.DiskBytes);
+        if (garbageBytes >= options.Log.ReserveBytes)
             _attempt = new(lastIndex) { CommitIndex = lastIndex, EndsAt = now + FirstCommitTimeout };
         else
             _nextAttempt = now + s_initialBackoff;
@@ -76,10 +78,10 @@ internal sealed class FullDiskResync(Replica replica)
     private void RequestSnapshot(Attempt attempt, MemberId leader, TimeSpan now)
     {
         if (attempt.RequestBackoff == s_initialBackoff)
-            replica.StorageLogger.LogWarning(
+            logger.LogWarning(
                 "{Node} has too little free disk space to reclaim obsolete data, so it is requesting a snapshot from the leader.",
                 replica.Name);
-        replica.Peers.Send(leader, new SnapshotWanted(attempt.LastIndex + 1));
+        peers.Send(leader, new SnapshotWanted(attempt.LastIndex + 1));
         attempt.NextRequestAt = now + attempt.RequestBackoff;
         if (attempt.RequestBackoff < s_retryDelay) attempt.RequestBackoff *= 2;
     }

@@ -1,3 +1,4 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Replicas;
@@ -9,7 +10,7 @@ namespace ActorQuorum.Actors.Election;
 /// follower gets them at most twice per heartbeat interval, so most of the extra heartbeats for ReadIndex go without. The
 /// <see cref="ElectionActor"/> uses it.
 /// </summary>
-internal sealed class HeartbeatRevisionStamper(Replica replica, RaftCore core)
+internal sealed class HeartbeatRevisionStamper(ReplicaView replica, ElectionOptions electionOptions, RevisionCheck revisions, RaftCore core)
 {
     private readonly Dictionary<MemberId, TimeSpan> _dueAt = [];
 
@@ -19,8 +20,8 @@ internal sealed class HeartbeatRevisionStamper(Replica replica, RaftCore core)
         // own state has diverged.
         if (heartbeat.Round == Heartbeat.CommitNotice || now < _dueAt.GetValueOrDefault(heartbeat.To) || replica.IsDivergent)
             return heartbeat;
-        _dueAt[heartbeat.To] = now + (replica.Options.Election.Heartbeat / 2);
-        var applied = replica.Revisions.Newest;
+        _dueAt[heartbeat.To] = now + (electionOptions.Heartbeat / 2);
+        var applied = revisions.Newest;
 
         // A follower normally detects a forked log from the heartbeat's commit index and term, but that index is zero until the follower
         // has acknowledged an entry. In that case, add the term of the applied entry, so that the follower does not mistake a forked log

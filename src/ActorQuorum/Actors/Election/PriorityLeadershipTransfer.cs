@@ -21,7 +21,7 @@ namespace ActorQuorum.Actors.Election;
 /// Each member states only its own priority, and leadership moves only to a higher one, so configuration files that disagree cannot cause a
 /// cycle (docs/internals/protocols.md, "Priorities").
 /// </remarks>
-internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
+internal sealed class PriorityLeadershipTransfer(ReplicaView replica, ElectionOptions options, ILogger logger, RaftCore core)
 {
     /// <summary>How long a member must be ready without a break, in election timeouts. Each failure doubles this time.</summary>
     private const int ReadyTimeouts = 10;
@@ -35,7 +35,6 @@ internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
     /// <summary>The time allowed for an attempt, in election timeouts: one for the transfer, and two for the election.</summary>
     private const int AttemptTimeouts = 3;
 
-    private readonly ElectionOptions _options = replica.Options.Election;
     private readonly LeadershipTransferBackoff _backoff = new();
     private SuccessorMonitor? _successors;
     private (MemberId Successor, TimeSpan Deadline)? _attempt;
@@ -59,17 +58,17 @@ internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
     {
         if (_attempt is var (failed, deadline) && now >= deadline) OnAttemptFailed(failed, now);
         if (core.Role != Role.Leader) return null;
-        _backoff.RecordLeader(core.Self, _options.Priority, now);
-        if (_successors is null || _successors.Term != core.Term) _successors = new(replica, core, now);
+        _backoff.RecordLeader(core.Self, options.Priority, now);
+        if (_successors is null || _successors.Term != core.Term) _successors = new(replica, options, core, now);
         _successors.Update(now);
 
         // A transfer during a membership change would leave the caller of that change without a response.
         var isChangingMembers = core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex;
         if (_attempt is not null || isChangingMembers || Choose(_successors, now) is not { } successor) return null;
-        replica.ElectionLogger.LogInformation(
+        logger.LogInformation(
             "{Node} is transferring leadership to {Successor}, which has a higher election.priority ({Higher} instead of {Priority})",
-            replica.Name, replica.NameOf(successor.Id), successor.Priority, _options.Priority);
-        _attempt = (successor.Id, now + _options.Timeout * AttemptTimeouts);
+            replica.Name, replica.NameOf(successor.Id), successor.Priority, options.Priority);
+        _attempt = (successor.Id, now + options.Timeout * AttemptTimeouts);
         return new(successor.Id);
     }
 
@@ -94,7 +93,7 @@ internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
     }
 
     private TimeSpan GetWait(int failures) =>
-        _options.Priority == 0 && failures == 0 ? _options.Heartbeat * ReadyHeartbeats : _options.Timeout * (ReadyTimeouts << failures);
+        options.Priority == 0 && failures == 0 ? options.Heartbeat * ReadyHeartbeats : options.Timeout * (ReadyTimeouts << failures);
 
     /// <summary>
     /// Returns whether this leader must not yet transfer leadership to <paramref name="member"/>, because it only just received leadership
@@ -102,7 +101,7 @@ internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
     /// the operator probably moved leadership away to restart that member, and the restart is over.
     /// </summary>
     private bool IsHeld(SuccessorMonitor successors, MemberId member, TimeSpan now) =>
-        _options.Priority > 0 && _handedOverInTerm == successors.Term && now - successors.Start < LeaderEligibility.HandOverHold
+        options.Priority > 0 && _handedOverInTerm == successors.Term && now - successors.Start < LeaderEligibility.HandOverHold
         && !successors.WasAbsent(member);
 
     private void OnAttemptFailed(MemberId successor, TimeSpan now)
@@ -110,7 +109,7 @@ internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
         _attempt = null;
         _backoff.RecordFailure(successor, now);
         _successors?.Reset(successor);
-        replica.ElectionLogger.LogWarning(
+        logger.LogWarning(
             "{Successor} did not take over the leadership from {Node}, and must be healthy for {Seconds:0.#} s before the next attempt. "
             + "Check its disk and network, or lower its election.priority",
             replica.NameOf(successor), replica.Name, GetWait(_backoff.CountFailures(successor, now)).TotalSeconds);
@@ -118,10 +117,9 @@ internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
 }
 
 /// <summary>Tracks, for one term of this leader, since when each follower with a higher priority has been ready to take over.</summary>
-internal sealed class SuccessorMonitor(Replica replica, RaftCore core, TimeSpan start)
+internal sealed class SuccessorMonitor(ReplicaView replica, ElectionOptions options, RaftCore core, TimeSpan start)
 {
-    private readonly TimeSpan _timeout = replica.Options.Election.Timeout;
-    private readonly TrailingIndex _appended = new(replica.Options.Election.Timeout, core.Log.LastIndex);
+    private readonly TrailingIndex _appended = new(options.Timeout, core.Log.LastIndex);
     private readonly Dictionary<MemberId, TimeSpan> _readySince = [];
     private readonly HashSet<MemberId> _absentees = [];
 
@@ -159,8 +157,8 @@ internal sealed class SuccessorMonitor(Replica replica, RaftCore core, TimeSpan 
     /// voters.
     /// </summary>
     private bool IsReady(Progress follower, TimeSpan now) =>
-        follower.Priority > replica.Options.Election.Priority && IsVoting(follower) && follower.MatchIndex >= _appended.Value
-        && !LeaderEligibility.HasAlarm(replica.View, follower.Id) && IsFullyConnected(follower, now);
+        follower.Priority > options.Priority && IsVoting(follower) && follower.MatchIndex >= _appended.Value
+        && !LeaderEligibility.HasAlarm(replica, follower.Id) && IsFullyConnected(follower, now);
 
     /// <summary>
     /// Whether the follower reaches every voter that this leader reaches, so that a voter that is down does not prevent a transfer. A
@@ -173,14 +171,15 @@ internal sealed class SuccessorMonitor(Replica replica, RaftCore core, TimeSpan 
 
     private bool IsVoting(Progress follower) => core.Membership.IsVoter(follower.Id) && core.CountsForQuorum(follower);
 
-    private bool IsSilent(Progress follower, TimeSpan now) => now - follower.LastHeard >= _timeout;
+    private bool IsSilent(Progress follower, TimeSpan now) => now - follower.LastHeard >= options.Timeout;
 }
 
 /// <summary>
 /// Decides whether this node is healthy enough to lead, by criteria that the Raft core cannot see: apply lag, disk space, alarms, diverged
 /// state and shutdown.
 /// </summary>
-internal sealed class LeaderEligibility(Replica replica)
+internal sealed class LeaderEligibility(
+    ReplicaView replica, ElectionOptions options, MemberHealth health, DiskSpaceMonitor? diskSpace)
 {
     /// <summary>
     /// How long election priorities leave a requested leadership transfer in place. This gives an operator time to stop the former leader.
@@ -193,7 +192,7 @@ internal sealed class LeaderEligibility(Replica replica)
     /// </summary>
     private static readonly TimeSpan s_resignation = TimeSpan.FromSeconds(45);
 
-    private readonly TrailingIndex _committed = new(replica.Options.Election.Timeout, first: 0);
+    private readonly TrailingIndex _committed = new(options.Timeout, first: 0);
     private TimeSpan _declinesUntil;
 
     public static bool HasAlarm(ReplicaView view, MemberId member) =>
@@ -210,9 +209,9 @@ internal sealed class LeaderEligibility(Replica replica)
     {
         _committed.Follow(commitIndex, now);
         return now >= _declinesUntil && appliedIndex >= _committed.Value && !replica.IsDivergent
-            && replica.Disk is not { IsNearReserve: true }
-            && replica.View is { IsStopping: false, DiskSpace: DiskSpace.Enough, Problems.DrainCause: null }
-            && !HasAlarm(replica.View, replica.Self);
+            && diskSpace is not { IsNearReserve: true }
+            && replica is { IsStopping: false, DiskSpace: DiskSpace.Enough } && health.DrainCause is null
+            && !HasAlarm(replica, replica.Self);
     }
 }
 

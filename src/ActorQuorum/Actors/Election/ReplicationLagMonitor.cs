@@ -12,7 +12,7 @@ namespace ActorQuorum.Actors.Election;
 /// A follower's own commit index never exceeds its log, so it stands still while the follower waits for a snapshot or for entries. The
 /// follower therefore also measures itself against the applied index in the leader's heartbeats.
 /// </remarks>
-internal sealed class ReplicationLagMonitor(Replica replica)
+internal sealed class ReplicationLagMonitor(ReplicaView replica, ProblemRegistry problems)
 {
     public static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(15);
 
@@ -46,8 +46,8 @@ internal sealed class ReplicationLagMonitor(Replica replica)
         _recentCommits.Enqueue((now, commitIndex));
         while (now - _recentCommits.Peek().Time >= MaxLag) _overdueIndex = _recentCommits.Dequeue().Index;
         _overdueIndex = Math.Min(_overdueIndex, commitIndex);
-        var applied = replica.View.State.AppliedIndex;
-        Report(ProblemKind.ApplyingBehind, applied >= _overdueIndex || replica.View.Problems.Find(ProblemKind.Starting) is not null
+        var applied = replica.State.AppliedIndex;
+        Report(ProblemKind.ApplyingBehind, applied >= _overdueIndex || replica.IsStartingSlowly
             ? null
             : $"{replica.Name} is more than {MaxLag.TotalSeconds} s behind: it has not applied {commitIndex - applied} entries.");
         Report(ProblemKind.FollowersBehind, FindBehind(commitIndex, followers, now) is [_, ..] behind
@@ -73,6 +73,6 @@ internal sealed class ReplicationLagMonitor(Replica replica)
     private void Report(ProblemKind kind, string? description)
     {
         const string Remedy = "If the lag does not shrink, check that member's log, disk, CPU and network, or reduce the write load.";
-        replica.View.Problems.SetOrClear(kind, description, Remedy);
+        problems.SetOrClear(kind, description, Remedy);
     }
 }

@@ -15,7 +15,8 @@ namespace ActorQuorum.Actors.Election;
 /// renews the <see cref="OriginStamp"/> (the file by which a copied directory is recognized), and triggers the replacement of a data
 /// directory that the cluster cannot use.
 /// </remarks>
-internal sealed class StorageHealthMonitor(Replica replica)
+internal sealed class StorageHealthMonitor(
+    ReplicaView replica, OriginStamp? originStamp, Action<ulong>? replaceDirectory, ProblemRegistry problems, ILogger logger)
 {
     /// <summary>How long to wait before requesting a new data directory again, because the restart that replaces it can fail.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
@@ -30,10 +31,10 @@ internal sealed class StorageHealthMonitor(Replica replica)
     {
         ReportSlowDisk(core.SlowDisk, now);
         if (core.HealthIssue != _reportedFault) ReportOwnFault(core.HealthIssue);
-        if (replica.OriginStamp is { } stamp) CheckOrigin(core, stamp, now);
+        if (originStamp is { } stamp) CheckOrigin(core, stamp, now);
         if (!core.NeedsNewDirectory || now < _nextReplacement) return;
         _nextReplacement = now + s_retryPause;
-        replica.ReplaceDirectory?.Invoke(core.KnownIncarnation);
+        replaceDirectory?.Invoke(core.KnownIncarnation);
     }
 
     public void OnFollowerStatus(MemberId member, MemberHealthIssue fault)
@@ -43,12 +44,12 @@ internal sealed class StorageHealthMonitor(Replica replica)
         {
             _logged.Remove(member, out var ended);
             if (ended == MemberHealthIssue.DiskHung)
-                replica.Logger.LogInformation("The disk of {Member} responds again", replica.NameOf(member));
+                logger.LogInformation("The disk of {Member} responds again", replica.NameOf(member));
             return;
         }
 
         _logged[member] = fault;
-        replica.Logger.LogWarning("{Problem} {Remedy}", fault.Describe(replica.NameOf(member)), fault.Advise());
+        logger.LogWarning("{Problem} {Remedy}", fault.Describe(replica.NameOf(member)), fault.Advise());
     }
 
     /// <summary>
@@ -68,21 +69,21 @@ internal sealed class StorageHealthMonitor(Replica replica)
             _stamping = Task.Run(RenewStamp);
         }
         else if (!stamp.IsCopyConfirmed && core.Membership.Members.Length > 1
-            && replica.View.Problems.Find(ProblemKind.CopiedDirectory) is null)
+            && problems.Find(ProblemKind.CopiedDirectory) is null)
         {
             var description =
                 $"The data directory of {replica.Name} is a copy, and may be missing acknowledged writes until the member has caught up.";
             var remedy = "If no leader is elected, start all voters. If a voter is permanently lost and these files come from a backup, "
                 + "stop all members and run `aq recover` on the one with the newest data. "
                 + $"If the files were only moved, delete {stamp.Path} instead, and restart the member.";
-            replica.View.Problems.Set(new(ProblemKind.CopiedDirectory, description, remedy));
+            problems.Set(new(ProblemKind.CopiedDirectory, description, remedy));
         }
     }
 
     private void RenewStamp()
     {
-        replica.OriginStamp!.Renew();
-        replica.View.Problems.Clear(ProblemKind.CopiedDirectory);
+        originStamp!.Renew();
+        problems.Clear(ProblemKind.CopiedDirectory);
     }
 
     private void ReportOwnFault(MemberHealthIssue fault)
@@ -90,8 +91,8 @@ internal sealed class StorageHealthMonitor(Replica replica)
         _reportedFault = fault;
         var description = fault == MemberHealthIssue.None ? null : fault.Describe(replica.Name);
         var isHung = fault == MemberHealthIssue.DiskHung;
-        replica.View.Problems.SetOrClear(ProblemKind.DiskHung, isHung ? description : null, fault.Advise());
-        replica.View.Problems.SetOrClear(ProblemKind.OutdatedDirectory, isHung ? null : description, fault.Advise());
+        problems.SetOrClear(ProblemKind.DiskHung, isHung ? description : null, fault.Advise());
+        problems.SetOrClear(ProblemKind.OutdatedDirectory, isHung ? null : description, fault.Advise());
     }
 
     /// <summary>
@@ -101,18 +102,18 @@ internal sealed class StorageHealthMonitor(Replica replica)
     private void ReportSlowDisk(SlowWrite? asLeader, TimeSpan now)
     {
         string? description = null;
-        if (asLeader is { } slow && replica.View.RecentWrites.HasLateWrite(now))
+        if (asLeader is { } slow && replica.HasLateWrite(now))
         {
             description = FormattableString.Invariant(
                 $"The disk of {replica.Name} is slow: a write took at least {slow.Own.TotalMilliseconds:F0} ms, ")
                 + FormattableString.Invariant($"and its followers needed {slow.Quorum.TotalMilliseconds:F0} ms.");
         }
-        else if (replica.View.RecentWrites.AreSlow(now))
+        else if (replica.AreWritesSlow(now))
         {
             description = $"The disk of {replica.Name} is slow: each write takes more than half a second.";
         }
 
-        replica.View.Problems.SetOrClear(
+        problems.SetOrClear(
             ProblemKind.SlowDisk, description,
             "Check that disk. The other members take over this member's work until its writes are fast again.");
     }

@@ -24,15 +24,24 @@ internal sealed class IndexMaintenance
     private readonly IndexScrubber _scrubber;
     private readonly IndexRepairServer _repairServer;
 
-    public IndexMaintenance(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, ValueReclaimer valueReclaimer)
+    public IndexMaintenance(
+        ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, ValueReclaimer valueReclaimer,
+        BlockedMaintenanceReporter blocked)
     {
-        _values = replica.Store.Values!;
-        _merger = new(host, replica, disk, _values, taker.Blocked);
-        _space = new(host, replica, disk, taker, _merger);
-        _reclaimer = new(host, replica, disk, taker, _merger, valueReclaimer);
-        _repairer = new(host, replica, disk, _values, _merger);
-        _scrubber = new(host, replica, disk, _values, _repairer);
-        _repairServer = new(replica, disk, _values);
+        _values = replica.View.Values!;
+        _merger = new(host, replica.View, replica.Options.Log, replica.Store.Files.IndexChanges, replica.Disk, disk, _values, blocked);
+        _space = new(
+            host, replica.View, replica.MaintenanceStatus, replica.Store.Files.IndexChanges, _values, replica.Disk, disk, taker,
+            _merger);
+        _reclaimer = new(
+            host, replica.View, _values, replica.Disk, replica.StorageLogger, disk, taker, _merger, valueReclaimer);
+        _repairer = new(
+            host, replica.View, replica.Options.Limits, replica.Health, replica.Store.Files.IndexChanges, replica.Peers,
+            replica.StorageLogger, disk, _values, _merger);
+        _scrubber = new(
+            host, replica.View, replica.Options.Log, replica.Health, replica.MaintenanceStatus, replica.Storage.Checks, replica.Peers,
+            replica.Problems, replica.StorageLogger, disk, _values, _repairer);
+        _repairServer = new(replica.View, replica.Options.Limits, replica.Peers, disk, _values);
     }
 
     public IndexReclaimer Reclaimer => _reclaimer;

@@ -1,4 +1,6 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
@@ -46,7 +48,8 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
 /// </remarks>
 #pragma warning disable CA1001 // A step is disposed when it is published or given up. When the node stops, the store closes its files.
 internal sealed class IndexMerger(
-    ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values, BlockedMaintenanceReporter blocked)
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, IndexEditQueue indexEdits, DiskSpaceMonitor? diskSpace,
+    MaintenanceDiskQueue disk, ValueStore values, BlockedMaintenanceReporter blocked)
 #pragma warning restore CA1001
 {
     /// <summary>With at least this many layers, merging does not wait for the log replay at startup.</summary>
@@ -70,7 +73,7 @@ internal sealed class IndexMerger(
     private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
 
-    private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
+    private readonly ByteRateLimiter _rate = new(storageOptions.MaintenanceRateBytes);
 
     /// <summary>The layers for which planning last found no work, and the time until which they are not examined again.</summary>
     private (object? Layers, TimeSpan Until) _nothingToMerge;
@@ -107,20 +110,20 @@ internal sealed class IndexMerger(
     /// <summary>
     /// The published key index. Its <c>Older</c> property holds the layers below the active memtable, which are the input of merges.
     /// </summary>
-    private KeyIndexRoot Index => replica.View.State.View.Index;
+    private KeyIndexRoot Index => replica.State.View.Index;
 
     /// <summary>
     /// The space to keep free for the next snapshot, because a step's input files can be deleted only after that snapshot.
     /// </summary>
-    private long SnapshotBytes => (replica.Disk?.SnapshotBytes ?? 0) + Index.UnwrittenBytes;
+    private long SnapshotBytes => (diskSpace?.SnapshotBytes ?? 0) + Index.UnwrittenBytes;
 
-    private long AvailableBytes => replica.Disk?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
+    private long AvailableBytes => diskSpace?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
 
     /// <summary>
     /// Whether a step would fit on the disk. Normally a successful step clears the full-disk problem. When there is nothing left to merge,
     /// this check clears it instead.
     /// </summary>
-    private bool HasSpaceForStep => replica.Disk is { IsNearReserve: false } && AvailableBytes >= values.IndexFileBytes;
+    private bool HasSpaceForStep => diskSpace is { IsNearReserve: false } && AvailableBytes >= values.IndexFileBytes;
 
     /// <summary>Starts a sweep. It replaces any sweep in progress, and uses the output of that sweep's finished steps as input.</summary>
     public void Begin(Sweep sweep)
@@ -147,7 +150,7 @@ internal sealed class IndexMerger(
 
     public MergePlanner CreatePlanner(KeyIndexRoot index) => new(index, values)
     {
-        TemporaryBytes = AvailableBytes, SpareBytes = replica.Disk?.WritableBytes ?? long.MaxValue,
+        TemporaryBytes = AvailableBytes, SpareBytes = diskSpace?.WritableBytes ?? long.MaxValue,
     };
 
     private bool IsUrgent() => Index.Older.All.Length >= UrgentFactor * MergePlanner.GetLayerLimit(Index.Older, values.Options);
@@ -161,7 +164,7 @@ internal sealed class IndexMerger(
         _nothingToMerge = default;
 
         // Postpone merging while the node replays its log at startup, because a merge would slow down the replay.
-        if (replica.View.State.AppliedIndex < replica.ReplayEnd && index.Older.All.Length < MaxLayersAtStart)
+        if (replica.State.AppliedIndex < replica.ReplayEnd && index.Older.All.Length < MaxLayersAtStart)
         {
             _retryAt = host.Now + (2 * s_retryPause);
             return;
@@ -179,7 +182,7 @@ internal sealed class IndexMerger(
 
         _mover ??= new(values);
         _mover.FilesToEmpty = _sweep?.ValueFilesToEmpty ?? new HashSet<int>();
-        var smallestBytes = values.Options.GetIndexFileBytes(replica.Disk?.CapacityBytes / SmallFileDivisor ?? 0);
+        var smallestBytes = values.Options.GetIndexFileBytes(diskSpace?.CapacityBytes / SmallFileDivisor ?? 0);
         _step = new(values, index.Older, choice, index.Watermark)
         {
             IsBounded = true,
@@ -202,9 +205,9 @@ internal sealed class IndexMerger(
         // Without a sweep, or once its final merge has begun and continues like any unfinished merge, make the ordinary choice.
         if (_sweep is null or { HasBegun: true })
         {
-            var isLowOnSpace = replica.Disk is { IsNearReserve: true } && !IsUrgent();
+            var isLowOnSpace = diskSpace is { IsNearReserve: true } && !IsUrgent();
             if (isLowOnSpace && oldest is { } freeing && planner.CanContinue(freeing)) return freeing;
-            var isStoreIdle = host.Now - _lastWrites.At >= s_idleTime && replica.Disk is not { IsLowOnSpace: true };
+            var isStoreIdle = host.Now - _lastWrites.At >= s_idleTime && diskSpace is not { IsLowOnSpace: true };
             return planner.ChooseRoutine() ?? (isStoreIdle && !planner.Unfinished.Any() ? planner.ChooseIdleMerge() : null);
         }
 
@@ -227,7 +230,7 @@ internal sealed class IndexMerger(
             _sweep?.MovedBytes += _mover.MovedBytes - movedBefore;
             if (failure is not null) OnFailed(failure);
             if (step.Outputs is null) return;
-            replica.Store.Files.IndexChanges.Add(step, published: () => host.Maintenance.Tell(NodeTick.Instance));
+            indexEdits.Add(step, published: () => host.Maintenance.Tell(NodeTick.Instance));
             host.Storage.Tell(IndexAdvanced.Instance);
         });
     }
@@ -269,7 +272,7 @@ internal sealed class IndexMerger(
     }
 
     private void ReportDiskFull() => blocked.Report(
-        MaintenanceWork.Merge, $"the disk has {replica.Disk?.FreeBytes >> 20} MiB free, and that is too little for the next step");
+        MaintenanceWork.Merge, $"the disk has {diskSpace?.FreeBytes >> 20} MiB free, and that is too little for the next step");
 
     private void AbandonStep()
     {

@@ -2,6 +2,7 @@ using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Values;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.Merges;
@@ -26,7 +27,8 @@ namespace ActorQuorum.Actors.Indexes;
 /// Cycles that free nothing back off exponentially.
 /// </remarks>
 internal sealed class IndexReclaimer(
-    ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, IndexMerger merger, ValueReclaimer valueReclaimer)
+    ActorHost host, ReplicaView replica, ValueStore values, DiskSpaceMonitor? diskSpace, ILogger logger, MaintenanceDiskQueue disk,
+    SnapshotTaker taker, IndexMerger merger, ValueReclaimer valueReclaimer)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_minPause = TimeSpan.FromSeconds(1);
@@ -35,7 +37,6 @@ internal sealed class IndexReclaimer(
     /// <summary>The retry delay after a failed sweep. It is short, because other processes may free disk space at any time.</summary>
     private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(2);
 
-    private readonly ValueStore _values = replica.Store.Values!;
     private ReclaimCycle? _cycle;
 
     /// <summary>
@@ -62,7 +63,7 @@ internal sealed class IndexReclaimer(
     public long SweptJournals { get; private set; }
 
     /// <summary>The published key index. Its <c>Older</c> property holds the layers below the active memtable.</summary>
-    private KeyIndexRoot Index => replica.View.State.View.Index;
+    private KeyIndexRoot Index => replica.State.View.Index;
 
     private long LiveBytes => Index.Older.UsedBytes - IndexDiskUsage.Of(Index).GarbageBytes;
 
@@ -103,7 +104,7 @@ internal sealed class IndexReclaimer(
 
         // A new sweep would start again at the first key, which helps only if the current merge is blocked or outdated.
         if (merger.IsMergingOldest && !merger.IsDiskFull && !IsMergeOutdated) return;
-        var minGarbageBytes = Math.Max(_values.Options.StepBytes, valueReclaimer.GetMinGarbageBytes(index.Older.UsedBytes));
+        var minGarbageBytes = Math.Max(values.Options.StepBytes, valueReclaimer.GetMinGarbageBytes(index.Older.UsedBytes));
         var hasGarbage = index.Watermark.Progress > _sweptCompaction && IndexDiskUsage.Of(index).GarbageBytes >= minGarbageBytes;
         var isNeeded = IsSweepNeeded();
 
@@ -117,8 +118,8 @@ internal sealed class IndexReclaimer(
         disk.Run(
             () =>
             {
-                _values.Writer.Seal();
-                cycle.Candidates.AddRange(_values.Files.All.Where(file => file.State == ValueFileState.Sealed));
+                values.Writer.Seal();
+                cycle.Candidates.AddRange(values.Files.All.Where(file => file.State == ValueFileState.Sealed));
                 cycle.Revision = Index.Revision;
             },
             () => _isBusy = false);
@@ -137,7 +138,7 @@ internal sealed class IndexReclaimer(
         }
 
         var emptied = FindRepairedFiles(index);
-        var freeBytes = (replica.Disk?.FreeBytes ?? long.MaxValue) - (replica.Disk?.MergeBytes ?? 0);
+        var freeBytes = (diskSpace?.FreeBytes ?? long.MaxValue) - (diskSpace?.MergeBytes ?? 0);
         emptied.UnionWith(cycle.Pass?.Choose(cycle.Candidates, index.Older, freeBytes) ?? []);
         if (!cycle.IsNeeded && emptied.Count == 0 && cycle.Compaction <= _sweptCompaction)
         {
@@ -166,7 +167,7 @@ internal sealed class IndexReclaimer(
         host.Storage.Tell(ValuesMoved.Instance);
         if (!hasGained) return;
         _sweptCompaction = cycle.Compaction;
-        replica.StorageLogger.LogInformation(
+        logger.LogInformation(
             "{Node} has merged its index files from {Before} to {After} bytes, and copied {Moved} bytes of values.",
             replica.Name, cycle.BytesBefore, Index.Older.FileBytes, cycle.Sweep!.MovedBytes);
     }
@@ -180,7 +181,7 @@ internal sealed class IndexReclaimer(
     /// </summary>
     private HashSet<int> FindRepairedFiles(KeyIndexRoot index) =>
     [
-        .. _values.Files.Repaired.List().Select(ValueFiles.GetNumber).Distinct()
+        .. values.Files.Repaired.List().Select(ValueFiles.GetNumber).Distinct()
             .Where(number => index.Older.Files.Any(file => file.Metadata.ValueFiles.ContainsKey(number))),
     ];
 

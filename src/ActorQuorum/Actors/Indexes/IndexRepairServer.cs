@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
@@ -13,7 +15,8 @@ namespace ActorQuorum.Actors.Indexes;
 /// The server side of index repair: sends pages of the MVCC versions in a key range to a member whose <see cref="IndexRepairer"/> has
 /// requested them. Each member has at most one request in progress. An empty page that is not the last one rejects the request.
 /// </summary>
-internal sealed class IndexRepairServer(Replica replica, MaintenanceDiskQueue disk, ValueStore values)
+internal sealed class IndexRepairServer(
+    ReplicaView replica, LimitOptions limits, IPeers peers, MaintenanceDiskQueue disk, ValueStore values)
 {
     /// <summary>
     /// The size limit of a reply. It is no larger than the window of a snapshot transfer, because heartbeats queue behind a reply.
@@ -33,10 +36,10 @@ internal sealed class IndexRepairServer(Replica replica, MaintenanceDiskQueue di
         if (!_serving.Add(from)) return;
         var rejection = new IndexRangeReply(request.Number, [], IsLast: false);
         IndexRangeReply? reply = null;
-        disk.Run(() => reply = TryRead(request, replica.View.State.View), () =>
+        disk.Run(() => reply = TryRead(request, replica.State.View), () =>
         {
             _serving.Remove(from);
-            replica.Peers.Send(from, reply ?? rejection);
+            peers.Send(from, reply ?? rejection);
         });
     }
 
@@ -86,7 +89,7 @@ internal sealed class IndexRepairServer(Replica replica, MaintenanceDiskQueue di
     private bool Read(IndexRangeRequest request, KeyValueView view, KeyRange keys, ImmutableArray<RangeVersion>.Builder page)
     {
         var readable = new ReadableVersions(view.Watermark, request.Revision);
-        var remainingBytes = Math.Min(MaxReplyBytes, replica.Options.Limits.FrameSizeBytes / 4);
+        var remainingBytes = Math.Min(MaxReplyBytes, limits.FrameSizeBytes / 4);
         foreach (var next in view.Keys.Versions(keys.From, request.FromRevision).TakeWhile(next => !keys.EndsBefore(next.Key)))
         {
             if (!readable.Accept(next)) continue;

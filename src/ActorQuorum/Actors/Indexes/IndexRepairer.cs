@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm;
@@ -28,7 +30,9 @@ namespace ActorQuorum.Actors.Indexes;
 /// After repeated failures, or if the range is too large, <see cref="IndexScrubber"/> requests a full snapshot instead.
 /// </remarks>
 #pragma warning disable CA1001 // A repair is disposed when it is published or fails. When the node stops, the store closes its files.
-internal sealed class IndexRepairer(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values, IndexMerger merger)
+internal sealed class IndexRepairer(
+    ActorHost host, ReplicaView replica, LimitOptions limits, MemberHealth health, IndexEditQueue indexEdits, IPeers peers, ILogger logger,
+    MaintenanceDiskQueue disk, ValueStore values, IndexMerger merger)
 #pragma warning restore CA1001
 {
     private const int MaxFailures = 3;
@@ -64,7 +68,7 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
     public bool HasGivenUp => _failures >= MaxFailures;
 
     /// <summary>Whether any other member has an intact index, as far as this node knows, and so could send a snapshot.</summary>
-    public bool HasIntactPeer => replica.View.Members.Any(member => member.Id != replica.Self && !replica.ReportsCorruptIndex(member.Id));
+    public bool HasIntactPeer => replica.Members.Any(member => member.Id != replica.Self && !health.ReportsCorruptIndex(member.Id));
 
     public void Continue(bool isReceivingSnapshot)
     {
@@ -77,7 +81,7 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
             return;
         }
 
-        var index = replica.View.State.View.Index;
+        var index = replica.State.View.Index;
 
         // Older holds the layers of the LSM tree below the active memtable: sealed memtables and SSTables.
         var corrupt = index.Older.CorruptFile;
@@ -129,7 +133,7 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
         {
             Complete(_repair);
         }
-        else if (replica.View.Members.Count == 1)
+        else if (replica.Members.Count == 1)
         {
             // No other member can help. The operator will need aq recover, which must replay the entries after the newest snapshot without
             // the lost keys. Request a snapshot now (ValuesMoved does that), so that few such entries remain.
@@ -147,15 +151,15 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
         };
 
         // Give up if the range's bounds alone would fill half of a network frame.
-        if (2L * (request.From.Length + request.To.Length) > replica.Options.Limits.FrameSizeBytes)
+        if (2L * (request.From.Length + request.To.Length) > limits.FrameSizeBytes)
         {
             GiveUp();
             return;
         }
 
-        foreach (var member in replica.View.Members.Where(member => member.Id != replica.Self && !_rejectedBy.Contains(member.Id)))
+        foreach (var member in replica.Members.Where(member => member.Id != replica.Self && !_rejectedBy.Contains(member.Id)))
         {
-            if (replica.GetSupportedLevel(member.Id) is null || !replica.Peers.Send(member.Id, request)) continue;
+            if (health.GetSupportedLevel(member.Id) is null || !peers.Send(member.Id, request)) continue;
             _request = (member.Id, host.Now);
             return;
         }
@@ -186,14 +190,14 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
             _repair = null;
             _failures = 0;
             _awaitsPublication = true;
-            replica.Store.Files.IndexChanges.Add(index => index.Replace(repair.Inputs, repaired), published: () =>
+            indexEdits.Add(index => index.Replace(repair.Inputs, repaired), published: () =>
             {
                 repair.Dispose();
                 _awaitsPublication = false;
             });
             host.Storage.Tell(IndexAdvanced.Instance);
             host.Storage.Tell(FilesReplaced.Instance);
-            replica.StorageLogger.LogInformation(
+            logger.LogInformation(
                 "{Node} has repaired a corrupt index file with {Bytes} bytes from other members.", replica.Name, repair.ReceivedBytes);
         });
     }
@@ -206,7 +210,7 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
         // During a replay, a node takes no snapshot unless it is asked to.
         if (_waitingSince is null) host.Storage.Tell(SnapshotRequested.Instance);
         _waitingSince ??= host.Now;
-        return host.Now - _waitingSince < s_maxFlushWait && replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is null;
+        return host.Now - _waitingSince < s_maxFlushWait && !replica.IsMaintenanceBlocked;
     }
 
     private void GiveUp()

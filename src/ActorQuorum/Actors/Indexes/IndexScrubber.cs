@@ -1,7 +1,10 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
@@ -15,7 +18,10 @@ namespace ActorQuorum.Actors.Indexes;
 /// corruption. If <see cref="IndexRepairer"/> cannot repair a file, this class requests a full snapshot from the leader, while the node
 /// keeps its log and its vote. It is part of <see cref="IndexMaintenance"/>.
 /// </summary>
-internal sealed class IndexScrubber(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values, IndexRepairer repairer)
+internal sealed class IndexScrubber(
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, MemberHealth health, MaintenanceStatus maintenanceStatus,
+    CheckTimes checkTimes, IPeers peers, ProblemRegistry problems, ILogger logger, MaintenanceDiskQueue disk, ValueStore values,
+    IndexRepairer repairer)
 {
     private const string Recovery = "Restore a backup, or save the readable keys with `aq recover` (docs/operate/corruption.md).";
 
@@ -24,11 +30,11 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
 
     private static readonly TimeSpan s_snapshotRequestInterval = TimeSpan.FromSeconds(1);
 
-    private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
+    private readonly ByteRateLimiter _rate = new(storageOptions.MaintenanceRateBytes);
 
     /// <summary>The verification in progress. Each <c>MoveNext</c> checks one piece of a file, and yields the bytes read.</summary>
     private IEnumerator<int?>? _pieces;
-    private TimeSpan _lastCheck = host.Now - replica.Storage.Checks.GetValuesAge(host.Time.GetUtcNow());
+    private TimeSpan _lastCheck = host.Now - checkTimes.GetValuesAge(host.Time.GetUtcNow());
     private TimeSpan _idleSince;
     private TimeSpan _nextSnapshotRequest;
     private ValueFile? _reportedFile;
@@ -41,7 +47,7 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
     public void Continue(bool isReceivingSnapshot)
     {
         // The sorted runs of the LSM tree: all layers below the active memtable.
-        var runs = replica.View.State.View.Index.Older;
+        var runs = replica.State.View.Index.Older;
         var corrupt = runs.CorruptFile;
         var remedy = corrupt is null ? null : GetRemedy();
         if (corrupt != _reportedFile || remedy != _reportedRemedy) Log(corrupt, remedy);
@@ -51,13 +57,13 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
         if (corrupt is null && _reportedFile is not null) host.Storage.Tell(FilesReplaced.Instance);
         _reportedFile = corrupt;
         _reportedRemedy = remedy;
-        replica.View.NeedsFullSnapshot = corrupt is not null && repairer.HasGivenUp;
-        if (remedy is null) replica.View.Problems.Clear(ProblemKind.DamagedIndex);
-        else replica.View.Problems.Set(new(ProblemKind.DamagedIndex, Description, remedy));
+        maintenanceStatus.NeedsFullSnapshot = corrupt is not null && repairer.HasGivenUp;
+        if (remedy is null) problems.Clear(ProblemKind.DamagedIndex);
+        else problems.Set(new(ProblemKind.DamagedIndex, Description, remedy));
         if (_isBusy || runs.IsEmpty) return;
         if (_reportedFile is not null && isReceivingSnapshot) _nextSnapshotRequest = host.Now + s_snapshotRequestInterval;
-        if (replica.View.NeedsFullSnapshot && host.Now >= _nextSnapshotRequest) RequestSnapshot();
-        var isDue = host.Now - _lastCheck >= replica.Options.Log.CheckInterval;
+        if (replica.NeedsFullSnapshot && host.Now >= _nextSnapshotRequest) RequestSnapshot();
+        var isDue = host.Now - _lastCheck >= storageOptions.CheckInterval;
 
         // Verify all files when the periodic check is due. In between, verify only the corrupt ones again.
         if (_pieces is null && (isDue || (_reportedFile is not null && host.Now - _idleSince >= s_retryPause))) Begin(runs, isDue);
@@ -88,16 +94,16 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
     /// </summary>
     private void RequestSnapshot()
     {
-        var leader = replica.View.Core.Leader;
+        var leader = replica.Core.Leader;
         _nextSnapshotRequest = host.Now + s_snapshotRequestInterval;
         if (leader != replica.Self)
         {
-            if (!leader.IsNone) replica.Peers.Send(leader, new SnapshotWanted(replica.View.State.AppliedIndex));
+            if (!leader.IsNone) peers.Send(leader, new SnapshotWanted(replica.State.AppliedIndex));
             return;
         }
 
-        var intact = replica.View.Members.Where(member => !member.IsLearner).Select(member => member.Id)
-            .Where(id => replica.GetSupportedLevel(id) is not null && !replica.ReportsCorruptIndex(id)).ToList();
+        var intact = replica.Members.Where(member => !member.IsLearner).Select(member => member.Id)
+            .Where(id => health.GetSupportedLevel(id) is not null && !health.ReportsCorruptIndex(id)).ToList();
         if (intact.Count > 0) host.Election.Tell(new HandOver(intact[_leadershipTransfers++ % intact.Count]));
     }
 
@@ -107,7 +113,7 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
     private string GetRemedy()
     {
         if (!repairer.HasGivenUp) return "The member is trying to repair the index. Check the disk.";
-        if (replica.View.Members.Count == 1) return $"The cluster has no other member from which to repair the index. {Recovery}";
+        if (replica.Members.Count == 1) return $"The cluster has no other member from which to repair the index. {Recovery}";
         return repairer.HasIntactPeer
             ? "No member has supplied an intact copy of the affected keys yet. Start any member that is down, and check the disk."
             : $"The index is corrupt on all members, so no member can supply the affected keys. {Recovery}";
@@ -117,11 +123,11 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
     {
         if (corrupt is null)
         {
-            replica.StorageLogger.LogInformation("The key index of {Node} is intact again.", replica.Name);
+            logger.LogInformation("The key index of {Node} is intact again.", replica.Name);
             return;
         }
 
-        replica.StorageLogger.LogError(
+        logger.LogError(
             "The key index of {Node} is corrupt: {Path} {Cause}. {Remedy}",
             replica.Name, values.Files.GetPath(corrupt.Number),
             corrupt.IsBeyondRepair ? "refers to too many corrupt values" : "is missing, or does not have the expected bytes", remedy);

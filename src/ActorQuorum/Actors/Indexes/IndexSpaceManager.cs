@@ -1,8 +1,10 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Mvcc;
 using Akka.Actor;
@@ -20,7 +22,9 @@ namespace ActorQuorum.Actors.Indexes;
 /// <item>It deletes the files that neither the index, a reader nor a snapshot uses.</item>
 /// </list>
 /// </remarks>
-internal sealed class IndexSpaceManager(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, IndexMerger merger)
+internal sealed class IndexSpaceManager(
+    ActorHost host, ReplicaView replica, MaintenanceStatus maintenanceStatus, IndexEditQueue indexEdits, ValueStore values,
+    DiskSpaceMonitor? diskSpace, MaintenanceDiskQueue disk, SnapshotTaker taker, IndexMerger merger)
 {
     /// <summary>Once the replaced files add up to this many full-size SSTables, a snapshot is requested immediately.</summary>
     private const int MaxReplacedFiles = 2;
@@ -30,7 +34,6 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     /// <summary>How long finished merge steps wait for a regular snapshot before one is requested.</summary>
     private static readonly TimeSpan s_snapshotDelay = TimeSpan.FromSeconds(5);
 
-    private readonly ValueStore _values = replica.Store.Values!;
     private long _checkedCompaction = CompactedRevision.None;
     private bool _isBusy;
 
@@ -44,7 +47,7 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     /// <summary>
     /// The published key index. Its <c>Older</c> property holds the layers below the active memtable, including all SSTables.
     /// </summary>
-    private KeyIndexRoot Index => replica.View.State.View.Index;
+    private KeyIndexRoot Index => replica.State.View.Index;
 
     public void Continue()
     {
@@ -54,7 +57,7 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
         // Measure again after each MVCC compaction. Oldest is the oldest readable revision, and MeasuredAt is the value that it had at the
         // last measurement.
         var isOutdated = index.MeasuredAt < index.Oldest || _checkedCompaction != index.Oldest;
-        if (index.HasFiles && isOutdated && _canMeasure && replica.Store.Files.IndexChanges.IsEmpty)
+        if (index.HasFiles && isOutdated && _canMeasure && indexEdits.IsEmpty)
         {
             _canMeasure = false;
             Run(() => Measure(index));
@@ -74,11 +77,11 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
             if (index.MeasuredAt < index.Oldest)
             {
                 var history = index.MeasureHistory();
-                replica.Store.Files.IndexChanges.Add(current => current.SetMeasured(index, history));
+                indexEdits.Add(current => current.SetMeasured(index, history));
                 host.Storage.Tell(IndexAdvanced.Instance);
             }
 
-            if (_checkedCompaction != index.Oldest) replica.View.CompactedLargeDelete = HasLargeDelete(index) ? index.Oldest : 0;
+            if (_checkedCompaction != index.Oldest) maintenanceStatus.CompactedLargeDelete = HasLargeDelete(index) ? index.Oldest : 0;
             _checkedCompaction = index.Oldest;
         }
         catch (ValueUnavailableException)
@@ -90,7 +93,7 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     /// <summary>Returns whether the oldest readable revision deleted so many keys that its tombstones take significant space.</summary>
     private bool HasLargeDelete(KeyIndexRoot index)
     {
-        var bytesUntilLarge = Math.Min(_values.Options.StepBytes, _values.Options.RangeTombstoneThresholdBytes);
+        var bytesUntilLarge = Math.Min(values.Options.StepBytes, values.Options.RangeTombstoneThresholdBytes);
         foreach (var change in index.AllLayers.Changes(index.Oldest, KeyRange.All).TakeWhile(change => change.Revision == index.Oldest))
         {
             // NetKeys is the change in the number of live keys, so a negative value means a delete.
@@ -105,14 +108,14 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     {
         // List the files before reading the index. A new SSTable becomes Sealed only after an index that uses it was published, so in this
         // order a new file is never mistaken for an unused one.
-        List<ValueFile> all = [.. _values.Files.Indexes];
+        List<ValueFile> all = [.. values.Files.Indexes];
         var complete = all.FindAll(file => file.State == ValueFileState.Sealed);
         var index = Index;
         ReserveMergeSpace(index, all.Sum(file => file.SizeBytes));
         List<ValueFile> unused = [.. complete.Except(index.Older.Files.Select(file => file.File))];
         RequestSnapshotIfDue(index, unused);
         unused.RemoveAll(file => file.HasReaders || disk.Snapshots.RefersTo(file.Number));
-        if (unused.Count > 0) Run(() => unused.ForEach(_values.Files.Delete));
+        if (unused.Count > 0) Run(() => unused.ForEach(values.Files.Delete));
     }
 
     /// <summary>
@@ -121,15 +124,15 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     /// </summary>
     private void ReserveMergeSpace(KeyIndexRoot index, long fileBytes)
     {
-        if (replica.Disk is not { } diskBudget) return;
-        _values.IndexFileBytes = _values.Options.GetIndexFileBytes(diskBudget.CapacityBytes);
+        if (diskSpace is not { } diskBudget) return;
+        values.IndexFileBytes = values.Options.GetIndexFileBytes(diskBudget.CapacityBytes);
         var layers = index.Older;
         var stepBytes = Math.Max(0, layers.StepBytes - Math.Max(0, fileBytes - layers.UsedBytes));
         var planner = merger.CreatePlanner(index);
         diskBudget.MergeBytes = layers.IsEmpty ? 0 : stepBytes + index.UnwrittenBytes + planner.PendingTombstoneBytes;
 
         // Publish the revision of a range delete whose tombstones do not fit on the disk, or zero if there is none.
-        replica.View.UnmergeableDelete = planner.HasUnmergeableRangeTombstone ? index.Oldest : 0;
+        maintenanceStatus.UnmergeableDelete = planner.HasUnmergeableRangeTombstone ? index.Oldest : 0;
     }
 
     private void RequestSnapshotIfDue(KeyIndexRoot index, List<ValueFile> unused)
@@ -142,10 +145,10 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
 
         // A new snapshot cannot replace one with the same log index while that file is being read.
         var newest = disk.Snapshots.Newest;
-        if (newest?.Header.Index == replica.View.State.AppliedIndex && disk.Snapshots.IsBeingRead(newest)) return;
+        if (newest?.Header.Index == replica.State.AppliedIndex && disk.Snapshots.IsBeingRead(newest)) return;
 
-        var isUrgent = replacedBytes >= MaxReplacedFiles * _values.IndexFileBytes
-            || (replacedBytes > 0 && replica.Disk is { LacksSpaceForLogCopy: true });
+        var isUrgent = replacedBytes >= MaxReplacedFiles * values.IndexFileBytes
+            || (replacedBytes > 0 && diskSpace is { LacksSpaceForLogCopy: true });
         if (!isUrgent && host.Now - _unlistedSince < s_snapshotDelay) return;
         _unlistedSince = null;
 

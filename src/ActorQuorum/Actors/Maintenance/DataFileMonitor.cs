@@ -1,5 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
@@ -32,8 +33,13 @@ internal sealed class DataFileMonitor
     /// <summary>How long the node keeps running after its snapshot file was lost, if it fails to write a new one. It then stops.</summary>
     private static readonly TimeSpan s_maxWithoutSnapshot = TimeSpan.FromSeconds(5);
 
+    private readonly ReplicaView _replica;
+    private readonly ValueStore? _valueStore;
+    private readonly CheckTimes _checkTimes;
+    private readonly RevisionCheck _revisions;
+    private readonly Action? _restart;
+    private readonly ILogger _logger;
     private readonly ActorHost _host;
-    private readonly Replica _replica;
     private readonly MaintenanceDiskQueue _disk;
     private readonly SnapshotTaker _taker;
     private readonly DirectoryGuard _guard;
@@ -48,22 +54,34 @@ internal sealed class DataFileMonitor
     private bool _isBusy;
     private bool _isReplaying;
 
-    public DataFileMonitor(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, DirectoryGuard guard)
+    public DataFileMonitor(
+        ActorHost host, ReplicaView replica, NodeOptions options, ValueStore? valueStore, CheckTimes checkTimes, RevisionCheck revisions,
+        Action? restart, ILogger logger, MaintenanceDiskQueue disk, SnapshotTaker taker, DirectoryGuard guard)
     {
-        (_host, _replica, _disk, _taker, _guard, _valueFiles) = (host, replica, disk, taker, guard, new(disk.Snapshots.Files));
-        host.Lifetime.Explain = failure => guard.Explain(failure, isOnlyMember: replica.View.Members.Count == 1);
+        _replica = replica;
+        _valueStore = valueStore;
+        _checkTimes = checkTimes;
+        _revisions = revisions;
+        _restart = restart;
+        _logger = logger;
+        _host = host;
+        _disk = disk;
+        _taker = taker;
+        _guard = guard;
+        _valueFiles = new(disk.Snapshots.Files);
+        host.Lifetime.Explain = failure => guard.Explain(failure, isOnlyMember: replica.Members.Count == 1);
         host.MaintenanceDueAt = TimeSpan.Zero;
 
         // Log an empty start of a single member, because the node cannot distinguish its first start from a start after someone emptied its
         // directory.
-        if (replica is { Storage: { RecoveredIndex: 0, IsReset: false }, View.Members.Count: 1 })
-            replica.StorageLogger.LogInformation(
-                "{Node} found no data in {Directory}, so it starts empty.", replica.Name, replica.Options.DataDirectory);
+        if (replica.RecoveredIndex == 0 && !replica.WasReset && replica.Members.Count == 1)
+            logger.LogInformation(
+                "{Node} found no data in {Directory}, so it starts empty.", replica.Name, options.DataDirectory);
     }
 
     public void Continue()
     {
-        if (_isBusy || _replica.View.IsStopping || _host.Now < _host.MaintenanceDueAt) return;
+        if (_isBusy || _replica.IsStopping || _host.Now < _host.MaintenanceDueAt) return;
         if (_disk.Snapshots.Newest is not null) _lostSnapshot = null;
         if (_lostSnapshot is var (loss, at) && _taker.InProgressIndex is null && _host.Now - at > s_maxWithoutSnapshot) throw loss;
         (_isBusy, _host.MaintenanceDueAt) = (true, _host.Now + s_period);
@@ -73,21 +91,21 @@ internal sealed class DataFileMonitor
     private void Check()
     {
         foreach (var path in _guard.Check())
-            _replica.StorageLogger.LogWarning("{Node} has rewritten {Path}, because the file was deleted or changed.", _replica.Name, path);
+            _logger.LogWarning("{Node} has rewritten {Path}, because the file was deleted or changed.", _replica.Name, path);
         DeleteLeftovers();
         CheckSnapshot();
-        if (!_isReplaying && _replica.Store.Values is { } values) CheckValueFiles(values);
-        _replica.Storage.Checks.Save(_host.Time.GetUtcNow());
-        _replica.Revisions.Save();
+        if (!_isReplaying && _valueStore is { } values) CheckValueFiles(values);
+        _checkTimes.Save(_host.Time.GetUtcNow());
+        _revisions.Save();
     }
 
     private void DeleteLeftovers()
     {
         List<string> held =
-            [.. _guard.DeleteLeftovers(), .. _disk.Snapshots.DeleteLeftovers(), .. _replica.Store.Values?.Files.Leftovers.Retry() ?? []];
+            [.. _guard.DeleteLeftovers(), .. _disk.Snapshots.DeleteLeftovers(), .. _valueStore?.Files.Leftovers.Retry() ?? []];
         _heldChecks = held.Count == 0 ? 0 : _heldChecks + 1;
         if (_heldChecks == 0 || _heldChecks % HeldChecksPerWarning != 0) return;
-        _replica.StorageLogger.LogWarning(
+        _logger.LogWarning(
             "{Node} cannot free space, because another program keeps {Path} open, or the file is read-only. Close that program.",
             _replica.Name, held[0]);
     }
@@ -97,7 +115,7 @@ internal sealed class DataFileMonitor
         if (_disk.Snapshots.Newest is not { } newest) return;
         if (!ReferenceEquals(_snapshot?.File, newest)) _snapshot = (newest, new(_disk.Snapshots.Files));
         if (_snapshot!.Value.Fingerprints.FindChange(newest.Path, newest.SizeBytes) is not { } change) return;
-        _replica.StorageLogger.LogWarning("{Node} is taking a new snapshot, because {Path} {Change}.", _replica.Name, newest.Path, change);
+        _logger.LogWarning("{Node} is taking a new snapshot, because {Path} {Change}.", _replica.Name, newest.Path, change);
         _lostSnapshot = (new(newest.Path, change), _host.Now);
         _disk.Snapshots.Files.CreateDirectory(_disk.Snapshots.Directory);
         _disk.Snapshots.Discard(newest);
@@ -111,7 +129,7 @@ internal sealed class DataFileMonitor
     private void CheckValueFiles(ValueStore values)
     {
         var files = values.Files.All.Where(file => !file.IsMissing && file.State != ValueFileState.Retired)
-            .Concat(_replica.View.State.View.Index.Older.Files.Select(run => run.File).Where(file => !file.IsMissing))
+            .Concat(_replica.State.View.Index.Older.Files.Select(run => run.File).Where(file => !file.IsMissing))
             .Select(file => (File: file, Path: values.Files.GetPath(file.Number))).ToList();
         _valueFiles.KeepOnly(files.Select(file => file.Path));
         foreach (var path in _reported.Keys.Except(files.Select(file => file.Path)).ToList()) _reported.Remove(path);
@@ -132,7 +150,7 @@ internal sealed class DataFileMonitor
             if (change is null) continue;
             _reported[path] = change;
             if (file.IsIndex) continue;
-            _replica.StorageLogger.LogWarning(
+            _logger.LogWarning(
                 "{Node} found that {Path} {Change}. It will ask the other members for the corrupt values.", _replica.Name, path, change);
         }
     }
@@ -144,12 +162,12 @@ internal sealed class DataFileMonitor
     private bool TryReplay(ValueFile file, string change)
     {
         var hasNewValues = file.AppendHandle is not null || !_disk.Snapshots.RefersTo(file.Number);
-        if (!hasNewValues || _replica is not { Reload: { } reload, View.Members.Count: 1 }) return false;
-        _replica.StorageLogger.LogWarning(
+        if (!hasNewValues || _restart is null || _replica.Members.Count > 1) return false;
+        _logger.LogWarning(
             "{Node} found that {Path} {Change}. It is restarting to rebuild the values since its last snapshot from its log.",
-            _replica.Name, _replica.Store.Values!.Files.GetPath(file.Number), change);
+            _replica.Name, _valueStore!.Files.GetPath(file.Number), change);
         _isReplaying = true;
-        reload();
+        _restart();
         return true;
     }
 }

@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
@@ -12,7 +13,8 @@ namespace ActorQuorum.Actors.Maintenance;
 /// hash differs from the majority's. The backup exists because the majority can be wrong. The replacement proceeds even if saving fails,
 /// and only the latest backup is kept. The <see cref="MaintenanceActor"/> creates one instance per backup.
 /// </summary>
-internal sealed class DivergedStateBackup(ActorHost host, Replica replica, MaintenanceDiskQueue disk)
+internal sealed class DivergedStateBackup(
+    ActorHost host, ReplicaView replica, NodeOptions options, ILogger logger, MaintenanceDiskQueue disk)
 {
     public const string FileName = "replaced.snap";
 
@@ -21,7 +23,7 @@ internal sealed class DivergedStateBackup(ActorHost host, Replica replica, Maint
     /// </summary>
     private const int Copies = 3;
 
-    private readonly string _path = Path.Combine(replica.Options.DataDirectory, FileName);
+    private readonly string _path = Path.Combine(options.DataDirectory, FileName);
     private readonly IFileSystem _files = disk.Snapshots.Files;
     private long _copiedBytes;
     private string? _failure;
@@ -70,15 +72,15 @@ internal sealed class DivergedStateBackup(ActorHost host, Replica replica, Maint
         _copiedBytes += piece.Length;
         if (_copiedBytes < export.SizeBytes) return;
         _files.Rename(TempPath, _path);
-        _files.FlushDirectory(replica.Options.DataDirectory);
+        _files.FlushDirectory(options.DataDirectory);
     }
 
     private void End(string? failure)
     {
         if (failure is null)
-            replica.StorageLogger.LogWarning(
+            logger.LogWarning(
                 "{Node} has saved its old state as {Path}. Delete it if you do not need it", replica.Name, _path);
-        else replica.StorageLogger.LogWarning("{Node} cannot save its old state: {Reason}", replica.Name, failure);
+        else logger.LogWarning("{Node} cannot save its old state: {Reason}", replica.Name, failure);
         host.Storage.Tell(new LeaderStateRequired());
     }
 }

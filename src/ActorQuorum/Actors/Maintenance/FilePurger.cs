@@ -1,8 +1,10 @@
 using ActorQuorum.Actors.Indexes;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Values;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Durability.Wal;
 using ActorQuorum.Replicas;
 using Akka.Actor;
@@ -26,8 +28,13 @@ internal sealed class FilePurger
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
 
+    private readonly ReplicaView _replica;
+    private readonly NodeOptions _options;
+    private readonly MaintenanceStatus _maintenanceStatus;
+    private readonly ValueStore? _valueStore;
+    private readonly ILogStore _log;
+    private readonly ILogger _logger;
     private readonly ActorHost _host;
-    private readonly Replica _replica;
     private readonly MaintenanceDiskQueue _disk;
     private readonly ValueReclaimer? _values;
     private readonly IndexReclaimer? _index;
@@ -40,26 +47,33 @@ internal sealed class FilePurger
     private bool _isWaitingForDisk;
     private TimeSpan _nextCheck;
 
-    public FilePurger(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueReclaimer? values, IndexReclaimer? index)
+    public FilePurger(
+        ActorHost host, ReplicaView replica, NodeOptions options, MaintenanceStatus maintenanceStatus, ValueStore? valueStore,
+        ILogStore log, ILogger logger, MaintenanceDiskQueue disk, ValueReclaimer? values, IndexReclaimer? index)
     {
-        _host = host;
         _replica = replica;
+        _options = options;
+        _maintenanceStatus = maintenanceStatus;
+        _valueStore = valueStore;
+        _log = log;
+        _logger = logger;
+        _host = host;
         _disk = disk;
         _values = values;
         _index = index;
         index?.IsSweepNeeded = IsSweepNeeded;
     }
 
-    public bool IsBusy => _wantedRevision > _replica.View.PurgedRevision;
+    public bool IsBusy => _wantedRevision > _replica.PurgedRevision;
 
-    private bool IsPurging => _purgingRevision > _replica.View.PurgedRevision;
+    private bool IsPurging => _purgingRevision > _replica.PurgedRevision;
 
     /// <summary>
     /// Whether step 1 is done. An index on disk drops versions in a sweep (a merge of all its SSTables), and one in memory frees them
     /// directly.
     /// </summary>
     private bool HasDroppedVersions =>
-        _replica.View.State.View.Index.HasFiles ? _index!.SweptJournals >= _purgingRevision : !_replica.View.State.IsFreeing;
+        _replica.State.View.Index.HasFiles ? _index!.SweptJournals >= _purgingRevision : !_replica.State.IsFreeing;
 
     /// <summary>Requests a purge up to a revision. A running purge completes first, so that frequent requests cannot starve it.</summary>
     public void Request(long revision) => _wantedRevision = revision;
@@ -69,7 +83,7 @@ internal sealed class FilePurger
         if (!IsBusy || _isWaitingForDisk || _host.Now < _nextCheck) return;
         _nextCheck = _host.Now + s_period;
         if (!IsPurging) _purgingRevision = _wantedRevision;
-        if (_replica.Storage.Log is not WriteAheadLog log) End();
+        if (_log is not WriteAheadLog log) End();
         else if (_oldFiles is { } old) CheckProgress(log, old);
         else if (HasDroppedVersions) MarkOldFiles(log);
     }
@@ -81,7 +95,7 @@ internal sealed class FilePurger
     {
         if (!IsPurging) return false;
         if (_oldFiles is not { } old) return !HasDroppedVersions;
-        return _replica.View.State.View.Index.Older.Files.Any(file => file.File.Number <= old.LastNumber);
+        return _replica.State.View.Index.Older.Files.Any(file => file.File.Number <= old.LastNumber);
     }
 
     /// <summary>
@@ -89,17 +103,16 @@ internal sealed class FilePurger
     /// </summary>
     private void MarkOldFiles(WriteAheadLog log)
     {
-        var values = _replica.Store.Values;
         OldFiles? old = null;
         Run(
             () =>
             {
-                values?.WriteBuffer.WriteAll();
-                values?.Writer.Seal();
+                _valueStore?.WriteBuffer.WriteAll();
+                _valueStore?.Writer.Seal();
 
                 // The disk is too full for the buffered values, so try again at the next check.
-                if (values is { WriteBuffer: { IsDiskFull: true, SizeBytes: > 0 } }) return;
-                old = new(values?.Files.ListDirectory().DefaultIfEmpty().Max() ?? 0, log.EndSegment(), _replica.View.State.AppliedIndex);
+                if (_valueStore is { WriteBuffer: { IsDiskFull: true, SizeBytes: > 0 } }) return;
+                old = new(_valueStore?.Files.ListDirectory().DefaultIfEmpty().Max() ?? 0, log.EndSegment(), _replica.State.AppliedIndex);
             },
             () =>
             {
@@ -117,11 +130,11 @@ internal sealed class FilePurger
             {
                 hasOldSegment = log.HasSegmentUpTo(old.LastSegment);
                 hasOtherFiles = !TryDeleteReplacedState() || HasSnapshotUpTo(old.LastIndex)
-                    || _replica.Store.Values?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
+                    || _valueStore?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
                 if (hasOldSegment || hasOtherFiles) return;
 
                 // A power loss would bring deleted files back. The log flushes its own deletions.
-                _replica.Store.Values?.Files.FlushDirectory();
+                _valueStore?.Files.FlushDirectory();
                 _disk.Snapshots.Files.FlushDirectory(_disk.Snapshots.Directory);
             },
             () =>
@@ -137,7 +150,7 @@ internal sealed class FilePurger
     private bool TryDeleteReplacedState()
     {
         var files = _disk.Snapshots.Files;
-        var root = _replica.Options.DataDirectory;
+        var root = _options.DataDirectory;
         if (!files.List(root).Contains(DivergedStateBackup.FileName)) return true;
         if (!files.TryDelete(Path.Combine(root, DivergedStateBackup.FileName))) return false;
         files.FlushDirectory(root);
@@ -160,7 +173,7 @@ internal sealed class FilePurger
     /// </summary>
     private void TrimLog(OldFiles old)
     {
-        var appliedIndex = _replica.View.State.AppliedIndex;
+        var appliedIndex = _replica.State.AppliedIndex;
         var isTrimming = _trimmedIndex > (_disk.Snapshots.Newest?.Header.Index ?? 0);
         if (isTrimming || appliedIndex <= Math.Max(old.LastIndex, _trimmedIndex)) return;
         _trimmedIndex = appliedIndex;
@@ -172,8 +185,8 @@ internal sealed class FilePurger
     {
         _oldFiles = null;
         _values?.EmptiesUpTo = 0;
-        _replica.View.PurgedRevision = _purgingRevision;
-        _replica.StorageLogger.LogInformation(
+        _maintenanceStatus.PurgedRevision = _purgingRevision;
+        _logger.LogInformation(
             "{Node} has purged its files of the events that were deleted before revision {Revision}.", _replica.Name, _purgingRevision);
     }
 

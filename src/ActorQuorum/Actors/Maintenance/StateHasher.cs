@@ -1,5 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks.Alarms;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Views;
@@ -12,9 +13,9 @@ namespace ActorQuorum.Actors.Maintenance;
 /// <see cref="MaintenanceActor"/> in rate-limited steps, and sends the result to the <see cref="NodeActor"/>. A new request replaces the
 /// one in progress.
 /// </summary>
-internal sealed class StateHasher(ActorHost host, Replica replica, MaintenanceDiskQueue disk)
+internal sealed class StateHasher(ActorHost host, SnapshotOptions snapshotOptions, MaintenanceDiskQueue disk)
 {
-    private readonly ByteRateLimiter _hashRate = new(replica.SnapshotOptions.RateBytes);
+    private readonly ByteRateLimiter _hashRate = new(snapshotOptions.RateBytes);
     private HashJob? _hashJob;
 
     public bool IsBusy => _hashJob is not null;

@@ -1,4 +1,6 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 
@@ -53,13 +55,13 @@ internal sealed class HandlerThread : IDisposable
     private RunningCall? _call;
     private int _urgentJobs;
 
-    public HandlerThread(ActorHost host, Replica replica)
+    public HandlerThread(ActorHost host, ReplicaView replica, NodeOptions options, SnapshotFiles? snapshotFiles, ProblemRegistry problems)
     {
         _host = host;
-        _maxTickTime = replica.Options.Election.Timeout;
-        TimeLimit = new(Math.Max(s_minTimeLimit.Ticks, (replica.Options.Limits.RequestTimeout - s_responseTime).Ticks));
-        CrashMarker = new(replica.Snapshots?.Files, replica.Options.DataDirectory);
-        Problems = new(host, replica);
+        _maxTickTime = options.Election.Timeout;
+        TimeLimit = new(Math.Max(s_minTimeLimit.Ticks, (options.Limits.RequestTimeout - s_responseTime).Ticks));
+        CrashMarker = new(snapshotFiles?.Files, options.DataDirectory);
+        Problems = new(host, replica, problems);
     }
 
     public TimeSpan TimeLimit { get; }

@@ -1,7 +1,10 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 
@@ -17,10 +20,10 @@ namespace ActorQuorum.Actors.Processors;
 /// replay. Such a log records no revisions, but each such transaction contains the revision that its client read. This class checks that
 /// the key really had that revision. It reports the first mismatch, and stops the node at the second (docs/internals/state-machine.md,
 /// "Commands without outcomes").
+/// <c>problems</c> receives the reports, and is null if the node has no processors.
 /// </remarks>
-/// <param name="replica">The node.</param>
-/// <param name="problems">Receives the reports. Null if the node has no processors.</param>
-internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProblems? problems)
+internal sealed class LegacyProcessorReplayCheck(
+    ReplicaView replica, NodeOptions options, KeyValueStore store, SnapshotFiles? snapshotFiles, ProcessorProblems? problems)
 {
     /// <summary>With this file in the data directory, the operator states that the handlers have not changed.</summary>
     public const string ConfirmationFile = "same-handlers";
@@ -28,8 +31,8 @@ internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProbl
     /// <summary>One mismatch is only reported, because a client may have sent a revision that it never read.</summary>
     private const int ContradictionsToStop = 2;
 
-    private readonly bool _isNeeded = problems is not null && replica.Storage.LastProcessIndex > 0
-        && !replica.Snapshots!.Files.List(replica.Options.DataDirectory).Contains(ConfirmationFile);
+    private readonly bool _isNeeded = problems is not null && replica.LastProcessIndex > 0
+        && !snapshotFiles!.Files.List(options.DataDirectory).Contains(ConfirmationFile);
 
     /// <summary>The revisions that handlers have created in this replay, but may not have created originally.</summary>
     private readonly HashSet<long> _handlerRevisions = [];
@@ -40,21 +43,21 @@ internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProbl
     /// <summary>The number of commands that created no revision in this replay, but may have created one originally.</summary>
     private long _missingRevisions;
 
-    private long _lastRevision = replica.Store.Revision;
+    private long _lastRevision = store.Revision;
 
     /// <summary>
     /// The revision before the first processor command, up to which the replay is certainly correct. Null before that command.
     /// </summary>
     private long? _certainRevision;
 
-    private string Root => replica.Options.DataDirectory;
+    private string Root => options.DataDirectory;
 
     /// <exception cref="HandlerChangedException">The replay would lose conditional writes.</exception>
     public void OnCommandApplied(Entry entry)
     {
-        if (!_isNeeded || entry.Index > replica.Storage.RecoveredIndex) return;
+        if (!_isNeeded || entry.Index > replica.RecoveredIndex) return;
         var revisionBefore = _lastRevision;
-        _lastRevision = replica.Store.Revision;
+        _lastRevision = store.Revision;
         var hasWritten = _lastRevision != revisionBefore;
         if (ProcessFields.Is(entry.Payload.Span))
         {
@@ -91,7 +94,7 @@ internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProbl
     {
         var key = compare.Interval.Start.Span;
         var expected = compare.ExpectedRevision;
-        if (expected <= _certainRevision || expected <= replica.Store.View.Watermark.Highest) return;
+        if (expected <= _certainRevision || expected <= store.View.Watermark.Highest) return;
         if (FindModRevision(key, expected) == expected) return;
 
         // The key did not have the expected revision. Count a first mismatch only if changed handlers can explain it: the key must have
@@ -110,7 +113,7 @@ internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProbl
     private void CheckValue(in CompareFields compare, long index)
     {
         var revision = FindModRevision(compare.Interval.Start.Span, _lastRevision);
-        if (_handlerRevisions.Contains(revision ?? 0) && !compare.Holds(replica.Store.Index)) Report(index);
+        if (_handlerRevisions.Contains(revision ?? 0) && !compare.Holds(store.Index)) Report(index);
     }
 
     private void Report(long index)
@@ -120,7 +123,7 @@ internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProbl
     }
 
     private long? FindModRevision(ReadOnlySpan<byte> key, long revision) =>
-        replica.Store.Index.TryFind(key, Math.Clamp(revision, 1, _lastRevision), out var found) ? found.Newest.ModRevision : null;
+        store.Index.TryFind(key, Math.Clamp(revision, 1, _lastRevision), out var found) ? found.Newest.ModRevision : null;
 }
 
 /// <summary>Stops a node whose log replay would lose conditional writes, because a handler has changed.</summary>

@@ -24,8 +24,10 @@ internal sealed class OutcomeCheck
     private const int MaxBacklog = 128;
     private const int MaxBacklogBytes = 16 << 20;
 
+    private readonly ReplicaView _replica;
+    private readonly KeyValueStore _store;
+    private readonly ILogger _logger;
     private readonly ActorHost _host;
-    private readonly Replica _replica;
     private readonly HandlerThread _thread;
     private readonly ProcessorSet _processors;
 
@@ -38,10 +40,14 @@ internal sealed class OutcomeCheck
     private int _backlog;
     private int _backlogBytes;
 
-    public OutcomeCheck(ActorHost host, Replica replica, HandlerThread thread)
+    public OutcomeCheck(ActorHost host, ReplicaView replica, KeyValueStore store, ILogger logger, HandlerThread thread)
     {
-        (_host, _replica, _thread) = (host, replica, thread);
-        _processors = replica.Store.Handlers.WithFailureCallback(LogFailure);
+        _replica = replica;
+        _store = store;
+        _logger = logger;
+        _host = host;
+        _thread = thread;
+        _processors = store.Handlers.WithFailureCallback(LogFailure);
 
         // FatalCalls lists the handler calls in which earlier processes died. Comparisons use their log index as the call ID, and all other
         // calls use negative IDs.
@@ -49,7 +55,7 @@ internal sealed class OutcomeCheck
 
         // Schedule normally reports such a crash with the processor's name, when the entry is replayed. If a snapshot already covers the
         // entry, it is never replayed, so report the crash here by log index.
-        if (thread.CrashMarker.FatalCalls is [.., > 0 and var index] && index <= replica.View.State.AppliedIndex)
+        if (thread.CrashMarker.FatalCalls is [.., > 0 and var index] && index <= replica.State.AppliedIndex)
             Problems.OnCrashedAt(index);
     }
 
@@ -59,7 +65,7 @@ internal sealed class OutcomeCheck
     public void Schedule(Entry entry)
     {
         if (!OutcomeParts.Is(entry.Payload.Span)) return;
-        if (_replica.Store.Outcomes.Read(entry.Index, entry.Payload[Command.PrefixBytes..]) is not { } batch) return;
+        if (_store.Outcomes.Read(entry.Index, entry.Payload[Command.PrefixBytes..]) is not { } batch) return;
         if (_thread.CrashMarker.FatalCalls.Contains(entry.Index))
         {
             var names = batch.Outcomes.Select(outcome => ProcessFields.Of(outcome.Command.Memory).Name).Distinct();
@@ -71,9 +77,9 @@ internal sealed class OutcomeCheck
 
         // Skip entries from before the restart, because an earlier build of the handler may have produced them, and a difference would then
         // mean nothing.
-        if (_keepsCrashing || entry.Index <= _replica.Storage.RecoveredIndex) return;
+        if (_keepsCrashing || entry.Index <= _replica.RecoveredIndex) return;
         if (Volatile.Read(ref _backlog) >= MaxBacklog || Volatile.Read(ref _backlogBytes) >= MaxBacklogBytes) return;
-        var job = new Job(this, _replica.Store.View, batch, entry.Index, _host.Now + _thread.TimeLimit);
+        var job = new Job(this, _store.View, batch, entry.Index, _host.Now + _thread.TimeLimit);
         ChangeBacklog(1, job.SizeBytes);
         _thread.Add(job);
     }
@@ -85,7 +91,7 @@ internal sealed class OutcomeCheck
         _thread.CrashMarker.Begin(index);
         foreach (var logged in batch.Outcomes)
         {
-            if (_host.Now > expiresAt || _thread.HasUrgentJob || _replica.View.IsStopping) return;
+            if (_host.Now > expiresAt || _thread.HasUrgentJob || _replica.IsStopping) return;
             var fields = ProcessFields.Of(logged.Command.Memory);
             var name = fields.Name;
 
@@ -104,7 +110,7 @@ internal sealed class OutcomeCheck
         Interlocked.Add(ref _backlogBytes, sizeBytes);
     }
 
-    private void LogFailure(string processor, long index, Exception cause) => _replica.Logger.LogWarning(
+    private void LogFailure(string processor, long index, Exception cause) => _logger.LogWarning(
         cause, "{Node}: processor {Processor} failed in the comparison run for entry {Index}, which does not affect the leader's outcome",
         _replica.Name, processor, index);
 

@@ -1,10 +1,12 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Deduplication;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Views;
@@ -22,7 +24,8 @@ namespace ActorQuorum.Actors.Processors;
 /// <see cref="ElectionActor"/> as a message. All other writes wait meanwhile, so the job stops early when it reaches a time or size limit.
 /// </remarks>
 internal sealed class ProcessorEvaluation(
-    ActorHost host, Replica replica, HandlerThread thread, PublishedState state, ReadOnlyMemory<byte>[] commands) : IHandlerJob
+    ActorHost host, ReplicaView replica, LimitOptions limits, WriteDeduplicator deduplicator, ProcessorSet processors,
+    ValueStore? valueStore, HandlerThread thread, PublishedState state, ReadOnlyMemory<byte>[] commands) : IHandlerJob
 {
     public const int MaxCommands = 256;
 
@@ -56,7 +59,7 @@ internal sealed class ProcessorEvaluation(
 
     public void Run()
     {
-        var draft = new ProcessorDraft(state.View.Index, state.View.Revision, replica.Store.Handlers);
+        var draft = new ProcessorDraft(state.View.Index, state.View.Revision, processors);
         var startedAt = host.Now;
         var sizeBytes = 0;
         foreach (var command in commands)
@@ -72,7 +75,6 @@ internal sealed class ProcessorEvaluation(
     {
         if (hasHung) Add(Fail(ProcessorRejection.TimedOut(ProcessFields.Of(commands[Count]).Name, thread.TimeLimit)));
         _files?.Dispose();
-        var limits = replica.Options.Limits;
         Parts = OutcomeParts.Encode(_batch, Math.Max(MinPartBytes, Math.Min(limits.AppendSizeBytes, limits.RequestSizeBytes) / 2));
         host.Election.Tell(this);
     }
@@ -123,7 +125,7 @@ internal sealed class ProcessorEvaluation(
         catch (ValueUnavailableException failure)
         {
             // If no member has the value any more, the command fails for good. Otherwise the value may still be repaired.
-            return failure.Value is { } value && replica.Store.Values!.RepairQueue.Lost.Contains(value) ? Fail(Rejection.ValueLost) : null;
+            return failure.Value is { } value && valueStore!.RepairQueue.Lost.Contains(value) ? Fail(Rejection.ValueLost) : null;
         }
     }
 
@@ -139,7 +141,7 @@ internal sealed class ProcessorEvaluation(
 
         // The remaining cases: a retry of an applied command, a malformed command, a caller without permission, or an alarm that forbids
         // the write.
-        return replica.Store.Retries.FindEarlierResult(command) is not null
+        return deduplicator.FindEarlierResult(command) is not null
             || !Command.TryDecode(command, out var kind, out var request, out var caller)
             || (AccessRules.CheckRoot(state.View.Auth, caller) ?? state.View.Alarms.Restrict(kind, request)) is not null;
     }

@@ -1,10 +1,14 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Deduplication;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using Akka.Actor;
@@ -25,7 +29,9 @@ namespace ActorQuorum.Actors.Processors;
 /// By Raft's Log Matching property (§5.3), every log that contains the outcomes has the same entries before them
 /// (docs/internals/state-machine.md, "Processors").
 /// </remarks>
-internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore core, HandlerThread thread, Action<Propose> append)
+internal sealed class ProcessorGate(
+    ActorHost host, ReplicaView replica, LimitOptions limits, WriteDeduplicator deduplicator, ProcessorSet processors,
+    ValueStore? valueStore, RaftCore core, HandlerThread thread, Action<Propose> append)
 {
     /// <summary>The request ID of a proposal for which nothing waits.</summary>
     private const long NoRequest = long.MinValue;
@@ -55,7 +61,7 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
     /// Whether the gate holds too many bytes. The limit on pending requests is not enough, because cancelled requests leave their proposals
     /// here.
     /// </summary>
-    private bool IsFull => _sizeBytes > replica.Options.Limits.PendingSizeBytes * core.Membership.Members.Length;
+    private bool IsFull => _sizeBytes > limits.PendingSizeBytes * core.Membership.Members.Length;
 
     private bool MayAppend => core.AcceptsProposals && core.Term == _term;
 
@@ -101,7 +107,7 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
     /// <summary>Starts the next evaluation if it can. Call this before the core ends its turn.</summary>
     public void Continue()
     {
-        var isApplied = replica.View.State.AppliedIndex >= _readIndex;
+        var isApplied = replica.State.AppliedIndex >= _readIndex;
 
         // Wait briefly for more commands to fill the batch, unless other proposals are being held up.
         var isReady = isApplied && (!_linger.ShouldWait(_commands.Count) || _held.Count > 0);
@@ -109,13 +115,13 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
 
         // Reject the commands if this node can no longer append in their term. Also reject them when disk space is low, because admission
         // control saw only the command, and its outcome can be much larger.
-        if (!MayAppend || replica.View.DiskSpace != DiskSpace.Enough)
+        if (!MayAppend || replica.DiskSpace != DiskSpace.Enough)
         {
             while (_commands.Count > 0) _rejected.Add(new(DequeueCommand().RequestId));
         }
         else if (!_isEvaluating)
         {
-            while (_commands.TryPeek(out var oldest) && host.Now - oldest.AddedAt > replica.Options.Limits.RequestTimeout)
+            while (_commands.TryPeek(out var oldest) && host.Now - oldest.AddedAt > limits.RequestTimeout)
                 _rejected.Add(new(DequeueCommand().RequestId, IsOverloaded: true));
             if (_commands.Count > 0 && isReady) Evaluate();
         }
@@ -145,11 +151,11 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
 
     private void Evaluate()
     {
-        var state = replica.View.State;
+        var state = replica.State;
         _isEvaluating = true;
         _isCurrent = true;
         var commands = _commands.Take(ProcessorEvaluation.MaxCommands).Select(command => command.Proposal.Payload);
-        thread.Add(new ProcessorEvaluation(host, replica, thread, state, [.. commands]));
+        thread.Add(new ProcessorEvaluation(host, replica, limits, deduplicator, processors, valueStore, thread, state, [.. commands]));
     }
 
     private void AppendOutcomes(ProcessorEvaluation evaluation)

@@ -7,7 +7,7 @@ namespace ActorQuorum.Actors.Processors;
 /// Reports faults of processors (users' command handlers) to the operator as node problems: a handler that hangs, crashes the process, or
 /// produces a different outcome than on the leader. This class is thread-safe.
 /// </summary>
-internal sealed class ProcessorProblems(ActorHost host, Replica replica)
+internal sealed class ProcessorProblems(ActorHost host, ReplicaView replica, ProblemRegistry problems)
 {
     /// <summary>How long a problem remains reported after its last occurrence.</summary>
     private static readonly TimeSpan s_lifetime = TimeSpan.FromMinutes(10);
@@ -39,12 +39,12 @@ internal sealed class ProcessorProblems(ActorHost host, Replica replica)
         + $"so {replica.Name} now runs handlers only while it is the leader.",
         "Find the cause in the last output of that process, fix the handler, and restart the member."));
 
-    public void OnHung(string processor, TimeSpan limit) => replica.View.Problems.Set(new(
+    public void OnHung(string processor, TimeSpan limit) => problems.Set(new(
         ProblemKind.ProcessorHangs,
         FormattableString.Invariant($"The processor '{processor}' has not returned on {replica.Name} within {limit.TotalSeconds:0.#} s."),
         "Fix the handler, and restart the member to free its thread. If the handler needs more time, raise limits.request-timeout."));
 
-    public void OnAllReturned() => replica.View.Problems.Clear(ProblemKind.ProcessorHangs);
+    public void OnAllReturned() => problems.Clear(ProblemKind.ProcessorHangs);
 
     public void Tick()
     {
@@ -54,7 +54,7 @@ internal sealed class ProcessorProblems(ActorHost host, Replica replica)
             {
                 if (host.Now < endsAt) continue;
                 _endsAt.Remove(kind);
-                replica.View.Problems.Clear(kind);
+                problems.Clear(kind);
             }
         }
     }
@@ -68,7 +68,7 @@ internal sealed class ProcessorProblems(ActorHost host, Replica replica)
     {
         lock (_gate)
         {
-            replica.View.Problems.Set(problem);
+            problems.Set(problem);
             _endsAt[problem.Kind] = host.Now + s_lifetime;
         }
     }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Operations;
@@ -16,10 +17,12 @@ namespace ActorQuorum.Actors.Routing;
 /// a single <see cref="PutBatch"/> command (docs/internals/architecture.md, "Group commit").
 /// </remarks>
 /// <param name="host">Provides the clock and the state of the current log write.</param>
-/// <param name="replica">Provides the limits and the feature level.</param>
+/// <param name="replica">Provides the feature level.</param>
+/// <param name="limits">Limits the size of a batch.</param>
 /// <param name="pending">Tracks the requests once they are released.</param>
 /// <param name="route">Routes a pending request.</param>
-internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingRequests pending, Action<Request> route)
+internal sealed class CommandBatcher(
+    ActorHost host, ReplicaView replica, LimitOptions limits, PendingRequests pending, Action<Request> route)
 {
     /// <summary>
     /// A batch of this size is released immediately, because its fixed cost is then small compared with that of its commands.
@@ -42,8 +45,8 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
     /// </summary>
     public static readonly TimeSpan QuickHandover = TimeSpan.FromMilliseconds(2);
 
-    private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, replica.Options.Limits.RequestSizeBytes);
-    private readonly int _maxBatchPuts = Math.Min(PutBatch.MaxPuts, replica.Options.Limits.BatchPuts);
+    private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, limits.RequestSizeBytes);
+    private readonly int _maxBatchPuts = Math.Min(PutBatch.MaxPuts, limits.BatchPuts);
     private readonly GroupCommitGate _inFlight = new();
     private readonly List<Request> _commands = [];
     private readonly List<Request> _puts = [];
@@ -69,7 +72,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
         command.Deadline = now + command.Timeout;
         _commands.Add(command);
         _sizeBytes += command.Payload.Length;
-        if (_commands.Count >= replica.Options.Limits.GroupCommitCommands || _sizeBytes >= MaxBytes) Release();
+        if (_commands.Count >= limits.GroupCommitCommands || _sizeBytes >= MaxBytes) Release();
     }
 
     public void OnProposed(long requestId) => _lastProposedId = requestId;
@@ -156,7 +159,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
 
         // Start with the newest command, which is the one that ends the wait.
         for (var i = _commands.Count - 1; i >= 0; i--)
-            if (!BlockedLockJoin.Matches(_commands[i].Payload, replica.View.State.View)) return false;
+            if (!BlockedLockJoin.Matches(_commands[i].Payload, replica.State.View)) return false;
         return true;
     }
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks;
-using ActorQuorum.BackgroundTasks.Alarms;
+using ActorQuorum.BackgroundTasks.Admission;
 using ActorQuorum.BackgroundTasks.Leases;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
@@ -15,7 +15,8 @@ namespace ActorQuorum.Actors.Routing;
 /// linearizable read, that entry is the read index. Waits for entries that are not applied yet are registered with the
 /// <see cref="StorageActor"/>.
 /// </summary>
-internal sealed class RequestResponder(ActorHost host, Replica replica, PendingRequests pending, LeaseManager leases)
+internal sealed class RequestResponder(
+    ActorHost host, ReplicaView replica, RevisionCheck revisions, NodeMetrics metrics, PendingRequests pending, LeaseManager leases)
 {
     private readonly List<(long RequestId, long Index)> _waits = [];
 
@@ -42,7 +43,7 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
             if (request.Kind == RequestKind.Lease) RespondToLease(ready.Index, request);
             else if (request.ReplyTo is not ReplyToPeer follower) RespondAt(ready.Index, request);
             else if (pending.Remove(request))
-                follower.SendReadIndex(ready.Index, replica.IsDivergent ? 0 : replica.Revisions.Find(ready.Index));
+                follower.SendReadIndex(ready.Index, replica.IsDivergent ? 0 : revisions.Find(ready.Index));
         }
     }
 
@@ -59,7 +60,7 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
 
     public void RespondAt(long index, Request request)
     {
-        if (replica.View.State.AppliedIndex >= index) Respond(request);
+        if (replica.State.AppliedIndex >= index) Respond(request);
         else Await(index, request);
     }
 
@@ -73,7 +74,7 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
     public void Complete(Request request, CommandResult result, long index, bool isFromEntry)
     {
         if (pending.HandleSessionExpiry(request, result) || !pending.Remove(request)) return;
-        replica.Metrics.ProposalSeconds.Record((host.Now - (request.Deadline - request.Timeout)).TotalSeconds);
+        metrics.ProposalSeconds.Record((host.Now - (request.Deadline - request.Timeout)).TotalSeconds);
         if (request.ReplyTo is ReplyToPeer follower) follower.Respond(result, index, isFromEntry);
         else request.ReplyTo.Respond(result);
     }
@@ -100,8 +101,8 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
 
         // Take the view (an immutable copy of the store's state) before checking whether this member has diverged from the others.
         // Divergence is flagged before the wrong state is published, so in this order a wrong view is never served.
-        var view = replica.View.State.View;
-        if (result is null && StateRepair.FindRejection(replica, request) is { } rejection)
+        var view = replica.State.View;
+        if (result is null && MemberFitnessCheck.FindDivergence(replica, request) is { } rejection)
             pending.Fail(request, rejection.Error, rejection.Reason!);
         if (!pending.Remove(request)) return;
         if (result is null) request.ReplyTo.RespondFrom(view);

@@ -1,12 +1,17 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks;
 using ActorQuorum.BackgroundTasks.Leases;
-using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Deduplication;
 
 namespace ActorQuorum.Actors.Routing;
 
@@ -22,25 +27,27 @@ namespace ActorQuorum.Actors.Routing;
 /// After a leader change or a lost connection, <see cref="PendingRequests"/> decides whether a request is safe to retry.
 /// </remarks>
 internal sealed class RequestRouter(
-    ActorHost host, Replica replica, PendingRequests pending, IBackgroundTask[] backgroundTasks, LeaseManager leases,
+    ActorHost host, ReplicaView replica, NodeOptions options, MemberHealth health, CommandSet commandSet, WriteDeduplicator deduplicator,
+    MemoryBudget memory, IPeers peers, RevisionCheck revisions, NodeMetrics metrics, PendingRequests pending,
+    IAdmissionCheck[] admissionChecks, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> stampCommand, LeaseManager leases,
     List<object> electionOutbox)
 {
     private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not retry it";
     private const string NoReason = "the leader gave no reason";
 
-    private readonly RequestOutbox _outbox = new(replica.Peers, pending.Memory, replica.Memory.Heap?.MaxForwardedResponseBytes);
+    private readonly RequestOutbox _outbox = new(peers, pending.Memory, memory.Heap?.MaxForwardedResponseBytes);
 
     /// <summary>Numbers this node's writes, so that the state machine can recognize a retry as a duplicate.</summary>
     private readonly NodeWriteSession _session = new(replica, pending);
 
     /// <summary>Tracks how much the proposed, unapplied commands will add to the store, for admission control.</summary>
-    private readonly PendingGrowth _growth = new(replica.View, replica.Options.Log.GetOvershootBytes());
-    private readonly RequestResponder _responder = new(host, replica, pending, leases);
+    private readonly PendingGrowth _growth = new(replica, options.Log.GetOvershootBytes());
+    private readonly RequestResponder _responder = new(host, replica, revisions, metrics, pending, leases);
     private readonly List<Request> _reads = [];
     private ShutdownReason? _shutdown;
     private MemberId _leader;
 
-    private CommandBatcher Batcher => field ??= new(host, replica, pending, Route);
+    private CommandBatcher Batcher => field ??= new(host, replica, options.Limits, pending, Route);
 
     public void Accept(Request request)
     {
@@ -48,7 +55,7 @@ internal sealed class RequestRouter(
         {
             request.ReplyTo.Fail(reason.Error, reason.Text);
         }
-        else if (replica.Memory.Heap?.LargestRequestBytes is { } maxBytes && request.Payload.Length > maxBytes)
+        else if (memory.Heap?.LargestRequestBytes is { } maxBytes && request.Payload.Length > maxBytes)
         {
             request.ReplyTo.Fail(
                 QuorumError.TooLarge,
@@ -61,7 +68,7 @@ internal sealed class RequestRouter(
         }
         else if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable, IsForwarded: false } && !replica.IsDivergent)
         {
-            replica.Metrics.LinearizableReads++;
+            metrics.LinearizableReads++;
             _reads.Add(request);
         }
         else
@@ -73,7 +80,7 @@ internal sealed class RequestRouter(
 
     public void Accept(MemberId from, Forward forward)
     {
-        replica.Metrics.ReceivedForwarded++;
+        metrics.ReceivedForwarded++;
         var reply = new ReplyToPeer(_outbox, from, forward);
         if (pending.IsFull)
             reply.Fail(QuorumError.Overloaded, $"overloaded: {pending.Count} requests are pending on the leader; retry later");
@@ -86,7 +93,7 @@ internal sealed class RequestRouter(
     /// </summary>
     public void OnReply(MemberId from, ForwardReply reply)
     {
-        replica.Memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
+        memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
         if (pending.Find(reply.RequestId) is not { Result: null } request) return;
 
         // Normally only the member to which the request was last sent may reply. A late success from a former leader counts too, because
@@ -94,7 +101,7 @@ internal sealed class RequestRouter(
         var isLateResult = request.MayBeApplied && reply.Result is { IsSuccess: true };
         if (!isLateResult && (request.Stage != RequestStage.Forwarded || request.SentTo != from)) return;
         if (reply.Result is { } result) pending.KeepResult(request, result);
-        replica.Revisions.Compare(from, reply.ReadIndex, reply.ReadRevision, isLeader: true);
+        revisions.Compare(from, reply.ReadIndex, reply.ReadRevision, isLeader: true);
         if (reply.Error is not { } error) _responder.RespondAt(Math.Max(reply.ReadIndex, reply.AppliedIndex), request);
 
         // After these two errors, the request had no effect, so it is safe to retry.
@@ -120,7 +127,7 @@ internal sealed class RequestRouter(
                     "overloaded: the leader is waiting for a majority to store earlier entries; retry later");
         }
 
-        if (turn.Membership is { } membership) MembershipResponder.Deliver(membership, pending, replica.View.State.View.Revision);
+        if (turn.Membership is { } membership) MembershipResponder.Deliver(membership, pending, replica.State.View.Revision);
         foreach (var ready in turn.Reads) _responder.OnReadsConfirmed(ready);
 
         // After a leader change, retry the requests that went to a former leader, because it may never reply. Queries that this node
@@ -178,14 +185,14 @@ internal sealed class RequestRouter(
     {
         _outbox.Tick();
         pending.FailOverdue(host.Now, _leader);
-        if (replica.View.DrainReason is not null && replica.ExplainWhyStuck() is { } reason) pending.FailUnapplied(reason);
+        if (replica.DrainReason is not null && health.ExplainWhyStuck() is { } reason) pending.FailUnapplied(reason);
         RouteWaiting();
     }
 
     public void RouteWaiting()
     {
         // Without a leader, requests keep waiting, unless this node was removed from the cluster (detached) and must fail them.
-        if (_leader.IsNone && !replica.View.IsDetached) return;
+        if (_leader.IsNone && !replica.IsDetached) return;
         foreach (var request in pending.TakeWaiting())
             if (!TrySplitAndRoute(request))
                 Route(request);
@@ -224,7 +231,7 @@ internal sealed class RequestRouter(
     private void AcceptCommand(Request request)
     {
         var isFromMember = request.IsForwarded || request.IsFromNode;
-        var rejection = replica.Store.Commands.Validate(request.Payload, out var processor, isFromMember);
+        var rejection = commandSet.Validate(request.Payload, out var processor, isFromMember);
         request.Processor = processor;
         if (rejection is null) Batcher.Add(request);
         else request.ReplyTo.Respond(rejection);
@@ -267,7 +274,7 @@ internal sealed class RequestRouter(
     {
         if (request is { Kind: RequestKind.Query, Consistency: Consistency.Serializable })
         {
-            if (replica.View.CatchUp.IsComplete || !ReadsKeys(request)) _responder.Await(0, request);
+            if (replica.CatchUp.IsComplete || !ReadsKeys(request)) _responder.Await(0, request);
             else pending.Defer(request);
         }
         else if (Admit(request) is { } hold)
@@ -276,8 +283,8 @@ internal sealed class RequestRouter(
 
             // The request is not admitted, for example because the store is full. If it is the retry of a write that this node has already
             // applied, return the original result instead of an error.
-            if (request.Kind == RequestKind.Command && replica.Store.Retries.FindEarlierResult(request.Outgoing) is { } earlier
-                && replica.View.State is var state && state.View.Revision >= earlier.Revision && !replica.IsDivergent)
+            if (request.Kind == RequestKind.Command && deduplicator.FindEarlierResult(request.Outgoing) is { } earlier
+                && replica.State is var state && state.View.Revision >= earlier.Revision && !replica.IsDivergent)
                 _responder.Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
             else if (hold.CanWait) pending.Defer(request, hold);
             else pending.Reject(request, hold.Error, hold.Reason!);
@@ -299,18 +306,18 @@ internal sealed class RequestRouter(
         {
             pending.Fail(request, QuorumError.NoLeader, "this member is not the leader");
         }
-        else if (replica.View.IsDetached)
+        else if (replica.IsDetached)
         {
             pending.Fail(request, QuorumError.NotAMember,
                 $"{replica.Name} was removed from its cluster: send the request to a member, or add this node again");
         }
-        else if (_leader.IsNone || !_outbox.Send(_leader, request.ToForward(host.Now, replica.View.Core, replica.Storage.Incarnation)))
+        else if (_leader.IsNone || !_outbox.Send(_leader, request.ToForward(host.Now, replica.Core, replica.Incarnation)))
         {
             pending.Defer(request);
         }
         else
         {
-            replica.Metrics.Forwarded++;
+            metrics.Forwarded++;
             (request.Stage, request.SentTo) = (RequestStage.Forwarded, _leader);
         }
     }
@@ -322,10 +329,10 @@ internal sealed class RequestRouter(
     {
         if (pending.Admit(request) is { } full) return full;
 
-        // Ask the background tasks last, because they reserve disk space for a command that they admit.
+        // Run the other checks last, because they reserve disk space for a command that they admit.
         if (request.Kind == RequestKind.Command && _leader == replica.Self && _growth.Admit(request) is { } wait) return wait;
-        foreach (var task in backgroundTasks)
-            if (task.Admit(request) is { } hold)
+        foreach (var check in admissionChecks)
+            if (check.Admit(request) is { } hold)
                 return hold;
         return null;
     }
@@ -336,13 +343,11 @@ internal sealed class RequestRouter(
         request.SentTo = replica.Self;
         if (request.Kind == RequestKind.Command)
         {
-            replica.Metrics.Proposals++;
+            metrics.Proposals++;
             _growth.Add(request);
             leases.OnProposed(request);
             Batcher.OnProposed(request.Id);
-            var command = request.Outgoing;
-            foreach (var task in backgroundTasks) command = task.Stamp(command);
-            electionOutbox.Add(new Propose(request.Id, command));
+            electionOutbox.Add(new Propose(request.Id, stampCommand(request.Outgoing)));
         }
         else if (request.IsQuery)
         {

@@ -1,3 +1,4 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
@@ -11,19 +12,20 @@ namespace ActorQuorum.Actors.Shared;
 /// <remarks>
 /// New work does not wake the timer, so the gap between two events is kept short. Only the timer's thread uses this class.
 /// </remarks>
-internal sealed class IdleTickSkipper(ActorHost host, Replica replica, PendingRequests pending) : ISkipsTicks
+internal sealed class IdleTickSkipper(
+    ActorHost host, ReplicaView replica, ElectionOptions electionOptions, PendingRequests pending) : ISkipsTicks
 {
     /// <summary>
     /// The longest gap between events. It is well below half an election timeout, which the Raft core would treat as a process pause.
     /// </summary>
     private readonly TimeSpan _maxGap =
-        TimeSpan.FromTicks(Math.Min(replica.Options.Election.Timeout.Ticks / 4, 2 * replica.Options.Election.Heartbeat.Ticks));
+        TimeSpan.FromTicks(Math.Min(electionOptions.Timeout.Ticks / 4, 2 * electionOptions.Heartbeat.Ticks));
 
-    private readonly TimeSpan _heartbeat = replica.Options.Election.Heartbeat;
+    private readonly TimeSpan _heartbeat = electionOptions.Heartbeat;
     private long _lastIndex;
     private int _skipped;
 
-    public TimeSpan Period { get; } = replica.Options.Election.Heartbeat / ClockActor.TicksPerHeartbeat;
+    public TimeSpan Period { get; } = electionOptions.Heartbeat / ClockActor.TicksPerHeartbeat;
 
     /// <summary>Returns how many ticks can be skipped without missing the deadline or exceeding <paramref name="maxGap"/>.</summary>
     public static int CountSkippableTicks(TimeSpan untilDeadline, TimeSpan period, TimeSpan maxGap) =>
@@ -38,7 +40,7 @@ internal sealed class IdleTickSkipper(ActorHost host, Replica replica, PendingRe
 
     public int CountNeedlessTicks()
     {
-        var core = replica.View.Core;
+        var core = replica.Core;
         var isIdle = core.LastIndex == _lastIndex && pending.Count == 0 && !host.IsStorageBusy && !host.IsMaintenanceBusy;
         _lastIndex = core.LastIndex;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Remoting;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
@@ -10,7 +11,7 @@ namespace ActorQuorum.Actors.Shared;
 /// <see cref="ElectionActor"/> and the <see cref="StorageActor"/> in that order. Each adds its own state, and the last one passes the
 /// report to the callback, so no state is shared between actors.
 /// </summary>
-internal sealed class Inspection(ActorHost host, Replica replica, Action<DebugReport> onCompleted)
+internal sealed class Inspection(ActorHost host, ReplicaView replica, IPeers peers, Action<DebugReport> onCompleted)
 {
     private readonly List<QueueLength> _queues = [];
     private DebugReport? _result;
@@ -31,7 +32,7 @@ internal sealed class Inspection(ActorHost host, Replica replica, Action<DebugRe
 
     public void AddElection(RaftCore core, TimeSpan now)
     {
-        var (status, peers) = (replica.View.Status, replica.Peers);
+        var status = replica.Status;
         _result = new()
         {
             Status = status with

@@ -1,3 +1,4 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;
@@ -11,9 +12,12 @@ namespace ActorQuorum.Actors.Shared;
 /// separate from the write-ahead log's thread, and their continuations run in the actor. The class also holds the node's snapshot files.
 /// </summary>
 /// <param name="host">The environment of the node's actors.</param>
-/// <param name="replica">The node.</param>
+/// <param name="replica">Provides the cluster ID.</param>
+/// <param name="storageOptions">The settings of the files.</param>
+/// <param name="snapshotFiles">Null if the node does not persist snapshots.</param>
 /// <param name="isNewestNeeded">Whether a transfer or an export is waiting for the newest snapshot.</param>
-internal sealed class MaintenanceDiskQueue(ActorHost host, Replica replica, Func<bool> isNewestNeeded)
+internal sealed class MaintenanceDiskQueue(
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, SnapshotFiles? snapshotFiles, Func<bool> isNewestNeeded)
 {
     /// <summary>The number of bytes that one job handles. This bounds how long other jobs have to wait.</summary>
     public const int PieceBytes = 1 << 20;
@@ -26,7 +30,7 @@ internal sealed class MaintenanceDiskQueue(ActorHost host, Replica replica, Func
     private Action? _then;
 
     /// <summary>A node without a disk creates each snapshot on demand, in memory.</summary>
-    public SnapshotFiles Snapshots { get; } = replica.Snapshots ?? new(new MemoryFiles(), "snapshots", replica.Storage.ClusterId);
+    public SnapshotFiles Snapshots { get; } = snapshotFiles ?? new(new MemoryFiles(), "snapshots", replica.ClusterId);
 
     /// <summary>
     /// Queues a job that runs <paramref name="write"/> and <paramref name="flush"/> on the disk thread, and afterwards
@@ -51,18 +55,18 @@ internal sealed class MaintenanceDiskQueue(ActorHost host, Replica replica, Func
     /// <summary>
     /// Returns whether this many bytes can be written without using the space reserved for the log. Call it only inside a job.
     /// </summary>
-    public bool HasFreeSpace(long bytes) => LeavesFree(bytes, replica.Options.Log.ReserveBytes);
+    public bool HasFreeSpace(long bytes) => LeavesFree(bytes, storageOptions.ReserveBytes);
 
     public bool LeavesFree(long bytes, long reserveBytes) => Snapshots.Files.GetFreeBytes(Snapshots.Directory) - bytes >= reserveBytes;
 
     public string DescribeDiskFull(string path) =>
-        $"the disk has no free space for {path}, because {replica.Options.Log.ReserveBytes} bytes are reserved for the log; "
+        $"the disk has no free space for {path}, because {storageOptions.ReserveBytes} bytes are reserved for the log; "
         + "free some space";
 
     /// <summary>Deletes unused older snapshots. A node without a disk also deletes the newest one.</summary>
     public void CleanUp()
     {
-        if (replica.Snapshots is null && !isNewestNeeded()) Snapshots.DeleteNewest();
+        if (snapshotFiles is null && !isNewestNeeded()) Snapshots.DeleteNewest();
         Run(Snapshots.DeleteOlder);
     }
 

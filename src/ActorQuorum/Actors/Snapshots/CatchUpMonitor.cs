@@ -7,7 +7,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// Reports <see cref="ProblemKind.CannotCatchUp"/> for <see cref="SnapshotReceiver"/> while this follower rejects the leader's snapshots,
 /// or needs one snapshot after another because the leader truncates its log faster than a snapshot can be transferred.
 /// </summary>
-internal sealed class CatchUpMonitor(ActorHost host, Replica replica)
+internal sealed class CatchUpMonitor(ActorHost host, ReplicaView replica, MaintenanceStatus maintenanceStatus, ProblemRegistry problems)
 {
     /// <summary>How many consecutive snapshots are tolerated. A second one can be bad luck.</summary>
     private const int MaxConsecutive = 2;
@@ -34,7 +34,7 @@ internal sealed class CatchUpMonitor(ActorHost host, Replica replica)
     public void OnInstalled()
     {
         (_installedAt, _rejectedIndex) = (host.Now, 0);
-        if (++_consecutiveSnapshots <= MaxConsecutive) replica.View.Problems.Clear(ProblemKind.CannotCatchUp);
+        if (++_consecutiveSnapshots <= MaxConsecutive) Clear();
         else
             Set(
                 $"{replica.Name} has needed {_consecutiveSnapshots} snapshots in a row, "
@@ -45,10 +45,20 @@ internal sealed class CatchUpMonitor(ActorHost host, Replica replica)
     public void Continue(bool isReceiving)
     {
         var hadProblem = HasProblem;
-        if (replica.View.State.AppliedIndex >= _rejectedIndex) _rejectedIndex = 0;
+        if (replica.State.AppliedIndex >= _rejectedIndex) _rejectedIndex = 0;
         if (!isReceiving && host.Now - _installedAt > s_consecutiveWindow) _consecutiveSnapshots = 0;
-        if (hadProblem && !HasProblem) replica.View.Problems.Clear(ProblemKind.CannotCatchUp);
+        if (hadProblem && !HasProblem) Clear();
     }
 
-    private void Set(string description, string remedy) => replica.View.Problems.Set(new(ProblemKind.CannotCatchUp, description, remedy));
+    private void Set(string description, string remedy)
+    {
+        maintenanceStatus.AreSnapshotsFailing = true;
+        problems.Set(new(ProblemKind.CannotCatchUp, description, remedy));
+    }
+
+    private void Clear()
+    {
+        maintenanceStatus.AreSnapshotsFailing = false;
+        problems.Clear(ProblemKind.CannotCatchUp);
+    }
 }

@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
@@ -18,7 +19,10 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <item><see cref="Install"/> switches the state machine to the new state.</item>
 /// </list>
 /// </remarks>
-internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue disk, TransferSpaceReclaimer space, IncomingTransfer incoming)
+internal sealed class ReceivedSnapshot(
+    ReplicaView replica, StorageOptions storageOptions, CommandSet commandSet, Func<KeyValueView?, KeyValueRestore> beginRestore,
+    ValueStore? valueStore, SnapshotFiles? snapshotFiles, Action? restart, MaintenanceDiskQueue disk, TransferSpaceReclaimer space,
+    IncomingTransfer incoming)
     : IStateRestore
 {
     private readonly string _path = disk.Snapshots.GetPartPath(incoming.Offer.Transfer, "-new");
@@ -45,10 +49,9 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
     /// Returns the local snapshot on which an incremental transfer can build, or null. The newest snapshot qualifies if it lists SSTables,
     /// the key index is intact, no value is lost or blocks the state machine, no replacement snapshot is awaited, and all its files exist.
     /// </summary>
-    public static (SnapshotFile Snapshot, SSTableManifest Keys)? FindBase(Replica replica) =>
-        replica.Snapshots?.Newest is { References.Keys: SSTableManifest { Runs.CorruptFile: null } keys } snapshot
-            && !replica.IsIndexCorrupt
-        && replica.Store.Values is { Blocking: null, RepairQueue.Lost: { Count: 0, WantedSnapshotIndex: 0 } } values
+    public static (SnapshotFile Snapshot, SSTableManifest Keys)? FindBase(ReplicaView view, SnapshotFiles? files, ValueStore? values) =>
+        files?.Newest is { References.Keys: SSTableManifest { Runs.CorruptFile: null } keys } snapshot && !view.IsIndexCorrupt
+        && values is { Blocking: null, RepairQueue.Lost: { Count: 0, WantedSnapshotIndex: 0 } }
         && snapshot.References.Files.All(number => values.Files.Find(number) is { IsMissing: false })
             ? (snapshot, keys)
             : null;
@@ -60,7 +63,7 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
     public string? Prepare()
     {
         using var reader = new SnapshotReader(incoming.File!, incoming.Path, withHash: true);
-        var (header, offer, current) = (reader.Header, incoming.Offer, replica.View.State);
+        var (header, offer, current) = (reader.Header, incoming.Offer, replica.State);
         if (header.ClusterId != disk.Snapshots.ClusterId)
             return $"it belongs to cluster {header.ClusterId:x16}, but this node belongs to cluster {disk.Snapshots.ClusterId:x16}";
         if (header.Index != offer.Index || header.Term != offer.EntryTerm)
@@ -68,22 +71,22 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
         if (header.HasReferences) throw reader.CorruptionError("it refers to the value files of a data directory");
 
         // Seal the open value file, because the new state can reuse only complete and durable files.
-        replica.Store.Values?.Writer.Seal();
-        _values = replica.Store.Values is { } values ? new(values, RequireFreeSpace) : null;
-        var state = StateHeader.Read(reader, replica.Store.Commands.SupportedLevel);
+        valueStore?.Writer.Seal();
+        _values = valueStore is { } values ? new(values, RequireFreeSpace) : null;
+        var state = StateHeader.Read(reader, commandSet.SupportedLevel);
         if (state.HasManifest) throw reader.CorruptionError("it refers to the index files of a data directory");
 
         // The leader sets Since only if it keeps its keys in SSTables: to the base revision for an incremental transfer, and to zero for a
         // full one. Such keys are streamed into local SSTables, except that a node without a disk loads a full transfer into memory.
         if (state.Since > 0 || (state.Since == 0 && _values is not null)) return ImportKeys(reader, state);
-        var import = new SnapshotImport(reader, state, current.View.Index, _values, replica.Store.Values?.Options.InlineBytes ?? 0);
+        var import = new SnapshotImport(reader, state, current.View.Index, _values, valueStore?.Options.InlineBytes ?? 0);
         Header = header with { HasReferences = import.HasReferences };
         Write(import.CopyTo);
 
         // Load the state now if it fits in memory next to the current one. Otherwise the node restarts to load it, unless it cannot
         // restart, or the current state is so small (under an eighth of the limit) that a restart would free little.
-        var limitBytes = replica.Options.Log.GetInstallBytes();
-        if (replica.Reload is null || current.MemoryBytes < limitBytes / 8 || current.MemoryBytes + import.RestoreBytes <= limitBytes)
+        var limitBytes = storageOptions.GetInstallBytes();
+        if (restart is null || current.MemoryBytes < limitBytes / 8 || current.MemoryBytes + import.RestoreBytes <= limitBytes)
             Load(current.View);
         return null;
     }
@@ -115,17 +118,17 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
     /// </summary>
     private string? ImportKeys(SnapshotReader reader, StateHeader state)
     {
-        var baseSnapshot = state.Since > 0 ? FindBase(replica) : null;
+        var baseSnapshot = state.Since > 0 ? FindBase(replica, snapshotFiles, valueStore) : null;
         if (state.Since > 0
             && !(baseSnapshot?.Keys.Header.Revision >= state.Since && baseSnapshot.Value.Snapshot.Header.Index <= reader.Header.Index))
             return $"it has only the changes after revision {state.Since}, which do not continue this node's snapshot";
-        var values = replica.Store.Values!;
+        var values = valueStore!;
         foreach (var number in baseSnapshot?.Snapshot.References!.Files ?? []) _values!.Share(values.Files.Find(number)!);
-        _keys = new(values, _values!, state, baseSnapshot?.Keys, replica.View.State.View.Index)
+        _keys = new(values, _values!, state, baseSnapshot?.Keys, replica.State.View.Index)
         {
             EnsureFreeSpace = bytes => space.TryEnsureFreeSpace(incoming, bytes + values.Options.ReserveBytes),
         };
-        (_restore = replica.Store.BeginRestore(current: null)).Read(reader, state, _keys);
+        (_restore = beginRestore(null)).Read(reader, state, _keys);
         reader.Finish();
 
         var received = new KeyValueStore();
@@ -164,9 +167,9 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
 
     private void Load(KeyValueView current)
     {
-        _restore = replica.Store.BeginRestore(replica.IsDivergent ? null : current);
+        _restore = beginRestore(replica.IsDivergent ? null : current);
         using var reader = new SnapshotReader(disk.Snapshots.Files.OpenRead(_path), _path, withHash: false);
-        SnapshotFile.ReadState(reader, _restore, replica.Store.Values, []);
+        SnapshotFile.ReadState(reader, _restore, valueStore, []);
     }
 
     /// <summary>
@@ -174,6 +177,6 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
     /// </summary>
     private void RequireFreeSpace(long bytes)
     {
-        if (!space.TryEnsureFreeSpace(incoming, bytes + (replica.Options.Log.ReserveBytes / 2))) throw new DiskFullException(_path);
+        if (!space.TryEnsureFreeSpace(incoming, bytes + (storageOptions.ReserveBytes / 2))) throw new DiskFullException(_path);
     }
 }

@@ -17,7 +17,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <see cref="SnapshotExport"/> to read. All waiting callers share one snapshot, and the number of exports is limited, because each export
 /// keeps its snapshot's files on disk.
 /// </remarks>
-internal sealed class SnapshotExporter(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker)
+internal sealed class SnapshotExporter(ActorHost host, ReplicaView replica, ILogger logger, MaintenanceDiskQueue disk, SnapshotTaker taker)
 {
     /// <summary>The maximum number of callers that wait for a snapshot or read one.</summary>
     private const int MaxExports = 16;
@@ -166,7 +166,7 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
         foreach (var export in _exports.FindAll(IsSuperseded))
         {
             if (export.Aborted.IsCancellationRequested) continue;
-            replica.StorageLogger.LogWarning(
+            logger.LogWarning(
                 "{Node} is cancelling the export of its snapshot up to entry {Index}, because the disk cannot hold both this snapshot "
                 + "and a newer one. Free some space, and save the snapshot again.",
                 replica.Name, export.Header.Index);

@@ -1,11 +1,15 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
@@ -24,7 +28,10 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <item>If the Raft core accepts the snapshot, it is committed, and the <see cref="StorageActor"/> installs it.</item>
 /// </list>
 /// </remarks>
-internal sealed class SnapshotReceiver(ActorHost host, Replica replica, MaintenanceDiskQueue disk)
+internal sealed class SnapshotReceiver(
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, CommandSet commandSet,
+    Func<KeyValueView?, KeyValueRestore> beginRestore, ValueStore? valueStore, SnapshotFiles? snapshotFiles, DiskSpaceMonitor? diskSpace,
+    IPeers peers, Action? restart, ILogger logger, MaintenanceDiskQueue disk, TransferSpaceReclaimer space, CatchUpMonitor catchUp)
 {
     // A transfer is stored as several part files. Each part can be deleted once its values are copied to value files, so the conversion
     // needs only one part's worth of extra disk space.
@@ -35,8 +42,6 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
     /// <summary>How long to wait for a silent sender. This exceeds the sender's own timeout, so the sender has given up by then.</summary>
     private static readonly TimeSpan SenderTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly TransferSpaceReclaimer _space = new(replica, disk);
-    private readonly CatchUpMonitor _catchUp = new(host, replica);
     private IncomingTransfer? _incoming;
 
     /// <summary>The last transfer whose snapshot was installed here.</summary>
@@ -47,7 +52,7 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
     private bool _hasReportedBase;
     private bool _lackedSpaceForIncremental;
 
-    public bool IsBusy => _incoming is not null || _catchUp.HasProblem;
+    public bool IsBusy => _incoming is not null || catchUp.HasProblem;
 
     public bool IsReceiving => _incoming is not null;
 
@@ -56,9 +61,9 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
 
     public void OnBaseWanted(MemberId from)
     {
-        var found = _lackedSpaceForIncremental ? null : ReceivedSnapshot.FindBase(replica);
+        var found = _lackedSpaceForIncremental ? null : ReceivedSnapshot.FindBase(replica, snapshotFiles, valueStore);
         _hasReportedBase = found is not null;
-        replica.Peers.Send(from, new SnapshotBase(found?.Snapshot.Header.Index ?? 0, found?.Keys.Header.Revision ?? 0));
+        peers.Send(from, new SnapshotBase(found?.Snapshot.Header.Index ?? 0, found?.Keys.Header.Revision ?? 0));
     }
 
     public void OnOffer(MemberId from, SnapshotOffer offer)
@@ -92,8 +97,8 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
 
         if (_incoming is { } former) Abandon(former);
         var incoming = new IncomingTransfer(from, offer, disk.Snapshots.GetPartPath(offer.Transfer), host.Now);
-        _catchUp.Continue(isReceiving: false);
-        (_incoming, incoming.MayDiscard) = (incoming, !_hasReportedBase && _space.MayDiscard(from, offer));
+        catchUp.Continue(isReceiving: false);
+        (_incoming, incoming.MayDiscard) = (incoming, !_hasReportedBase && space.MayDiscard(from, offer));
         disk.Run(() => Open(incoming), () => Flush(incoming), () => OnOpened(incoming));
     }
 
@@ -103,9 +108,9 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
     /// </summary>
     public void Continue()
     {
-        _catchUp.Continue(isReceiving: _incoming is not null);
+        catchUp.Continue(isReceiving: _incoming is not null);
         if (_incoming is not { IsOpen: true, IsComplete: false } incoming || host.Now - incoming.LastHeard <= SenderTimeout) return;
-        if (replica.Peers.IsReceivingSlowly)
+        if (peers.IsReceivingSlowly)
         {
             incoming.LastHeard = host.Now;
             return;
@@ -113,7 +118,7 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
 
         _incoming = null;
         disk.Run(incoming.File!.Dispose);
-        replica.StorageLogger.LogInformation(
+        logger.LogInformation(
             "{Node} is no longer receiving the snapshot from {Member}: {Written} of {Bytes} bytes arrived.",
             replica.Name, replica.NameOf(incoming.From), incoming.WrittenBytes, incoming.Offer.SizeBytes);
     }
@@ -125,7 +130,7 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
         disk.Run(() =>
         {
             disk.Snapshots.DeleteParts(except: null);
-            replica.Disk?.TransferBytes = 0;
+            diskSpace?.TransferBytes = 0;
         });
     }
 
@@ -135,7 +140,7 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
     /// </summary>
     private void Open(IncomingTransfer incoming)
     {
-        var (offer, reserveBytes) = (incoming.Offer, replica.Options.Log.ReserveBytes);
+        var (offer, reserveBytes) = (incoming.Offer, storageOptions.ReserveBytes);
         var partBytes = Math.Max(Math.Min(reserveBytes / 4, MaxPartBytes), MinPartBytes + (offer.SizeBytes / MaxParts));
         var file = new TransferFile(disk.Snapshots, offer.Transfer, partBytes);
         if (file.Length > offer.SizeBytes)
@@ -146,8 +151,8 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
 
         // Count existing bytes as unflushed, because the process that wrote them may have crashed before flushing.
         (incoming.File, incoming.UnflushedBytes) = (file, file.Length);
-        replica.Disk?.TransferBytes = file.Length;
-        incoming.HasFreeSpace = _space.TryEnsureFreeSpace(
+        diskSpace?.TransferBytes = file.Length;
+        incoming.HasFreeSpace = space.TryEnsureFreeSpace(
             incoming, long.CreateSaturating((Int128)offer.SizeBytes - file.Length + reserveBytes));
     }
 
@@ -194,11 +199,11 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
         if (incoming.IsDiskFull) return;
         try
         {
-            if (!_space.TryEnsureFreeSpace(incoming, bytes.Length + replica.Options.Log.ReserveBytes))
+            if (!space.TryEnsureFreeSpace(incoming, bytes.Length + storageOptions.ReserveBytes))
                 throw new DiskFullException(incoming.Path);
             incoming.File!.Append(bytes);
             incoming.UnflushedBytes += bytes.Length;
-            replica.Disk?.TransferBytes = incoming.File.Length;
+            diskSpace?.TransferBytes = incoming.File.Length;
         }
         catch (DiskFullException)
         {
@@ -251,10 +256,11 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
     /// <summary>Runs on the disk thread. Checks all checksums and restores the state, before the core learns about the snapshot.</summary>
     private void Verify(IncomingTransfer incoming)
     {
-        var received = new ReceivedSnapshot(replica, disk, _space, incoming);
+        var received = new ReceivedSnapshot(
+            replica, storageOptions, commandSet, beginRestore, valueStore, snapshotFiles, restart, disk, space, incoming);
 
         // The parts are about to be converted into files that the disk budget already counts.
-        replica.Disk?.TransferBytes = 0;
+        diskSpace?.TransferBytes = 0;
         try
         {
             if ((incoming.RejectionReason = received.Prepare()) is null) incoming.Received = received;
@@ -298,8 +304,8 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
             // anyway, because its state machine cannot continue or its state is unusable.
             host.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Received!.Header.Metadata)
             {
-                IsNeededToApply = replica.Store.Values?.Blocking is not null
-                    || replica.Store.Values?.RepairQueue.Lost.WantedSnapshotIndex > 0,
+                IsNeededToApply = valueStore?.Blocking is not null
+                    || valueStore?.RepairQueue.Lost.WantedSnapshotIndex > 0,
                 IsStateDamaged = replica.IsStateUnusable,
             });
         }
@@ -314,20 +320,20 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
 
     private void Install(IncomingTransfer incoming, ReceivedSnapshot received)
     {
-        replica.StorageLogger.LogInformation(
+        logger.LogInformation(
             "{Node} is installing a snapshot from {Member} up to entry {Index}: {Bytes} bytes.",
             replica.Name, replica.NameOf(incoming.From), received.Header.Index, incoming.Offer.SizeBytes);
         if (!received.IsLoaded)
         {
-            replica.StorageLogger.LogInformation(
+            logger.LogInformation(
                 "{Node} is restarting to load the snapshot, because its memory cannot hold both the old and the new state.", replica.Name);
-            replica.Reload!();
+            restart!();
             return;
         }
 
         (_incoming, _installedTransfer) = (null, incoming.Offer.Transfer);
         _hasReportedBase = _lackedSpaceForIncremental = false;
-        _catchUp.OnInstalled();
+        catchUp.OnInstalled();
         host.Storage.Tell(new InstallState(received, received.Header.Metadata));
 
         // Request a new local snapshot, in the self-contained format that can serve as a backup.
@@ -337,10 +343,10 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
 
     private void Reject(IncomingTransfer incoming, SnapshotReceipt receipt, string why)
     {
-        replica.StorageLogger.LogWarning(
+        logger.LogWarning(
             "{Node} rejected the snapshot from {Member}. {Reason}", replica.Name, replica.NameOf(incoming.From), why);
         if (incoming.IsDiskFull && _hasReportedBase) (_hasReportedBase, _lackedSpaceForIncremental) = (false, true);
-        if (receipt == SnapshotReceipt.Refused) _catchUp.OnRejected(incoming.Offer.Index, why, incoming.IsDiskFull);
+        if (receipt == SnapshotReceipt.Refused) catchUp.OnRejected(incoming.Offer.Index, why, incoming.IsDiskFull);
         Reply(incoming.From, incoming.Offer, 0, receipt, why);
         Abandon(incoming);
     }
@@ -353,7 +359,7 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
             {
                 incoming.Received?.Abandon();
                 incoming.File?.Delete();
-                replica.Disk?.TransferBytes = 0;
+                diskSpace?.TransferBytes = 0;
             });
     }
 
@@ -361,5 +367,5 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
         Reply(incoming.From, incoming.Offer, incoming.WrittenBytes, receipt, why);
 
     private void Reply(MemberId to, SnapshotOffer offer, long offset, SnapshotReceipt receipt, string? why) =>
-        replica.Peers.Send(to, new SnapshotProgress(offer.Transfer, offset, receipt, why));
+        peers.Send(to, new SnapshotProgress(offer.Transfer, offset, receipt, why));
 }

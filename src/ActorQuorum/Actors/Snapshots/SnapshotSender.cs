@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Snapshots;
@@ -27,7 +28,9 @@ namespace ActorQuorum.Actors.Snapshots;
 /// </list>
 /// The snapshot file is kept until the transfer ends.
 /// </remarks>
-internal sealed class SnapshotSender(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker)
+internal sealed class SnapshotSender(
+    ActorHost host, ReplicaView replica, SnapshotOptions snapshotOptions, IPeers peers, ILogger logger, MaintenanceDiskQueue disk,
+    SnapshotTaker taker)
 {
     /// <summary>The maximum number of concurrent transfers. They share one rate limit, so allowing more would not be faster.</summary>
     private const int MaxTransfers = 2;
@@ -42,7 +45,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ProgressTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly ByteRateLimiter _sendRate = new(replica.SnapshotOptions.RateBytes);
+    private readonly ByteRateLimiter _sendRate = new(snapshotOptions.RateBytes);
     private readonly SortedDictionary<MemberId, OutgoingTransfer> _transfers = [];
     private readonly SortedDictionary<MemberId, SendSnapshot> _queued = [];
 
@@ -63,11 +66,11 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
     /// <summary>
     /// Warns that a follower needs another snapshot. Under a steady load this can repeat forever, unless the operator changes the settings.
     /// </summary>
-    private void WarnOutgrown(MemberId to) => replica.StorageLogger.LogWarning(
+    private void WarnOutgrown(MemberId to) => logger.LogWarning(
         "{Member} installed a snapshot, but needs another one: the log of {Node} has outgrown the {Entries} entries and {Bytes} bytes that "
         + "are retained for that member. If this repeats, raise snapshot.held-entries and snapshot.held-size, or snapshot.rate, "
         + "on all members. Alternatively, reduce the write load until the member has caught up.",
-        replica.NameOf(to), replica.Name, replica.SnapshotOptions.HeldEntries, replica.SnapshotOptions.HeldSizeBytes);
+        replica.NameOf(to), replica.Name, snapshotOptions.HeldEntries, snapshotOptions.HeldSizeBytes);
 
     /// <summary>
     /// Handles a follower's own request for a snapshot that covers <paramref name="index"/>, sent when it cannot apply an entry or has no
@@ -75,8 +78,8 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
     /// </summary>
     public void OnFollowerRequest(MemberId from, long index)
     {
-        var core = replica.View.Core;
-        if (core.Leader != replica.Self || index > replica.View.State.AppliedIndex) return;
+        var core = replica.Core;
+        if (core.Leader != replica.Self || index > replica.State.AppliedIndex) return;
         if (!_transfers.ContainsKey(from) && !_queued.ContainsKey(from)) OnSendSnapshot(new(from, core.Term, index));
     }
 
@@ -86,7 +89,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
         _queued.Remove(to);
         if (!_transfers.TryGetValue(to, out var transfer)) return;
         End(transfer);
-        replica.StorageLogger.LogInformation(
+        logger.LogInformation(
             "{Node} stopped sending its snapshot to {Member}, which no longer needs it.", replica.Name, replica.NameOf(to));
     }
 
@@ -167,7 +170,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
         else
         {
             transfer.SizeBytes = transfer.File.Length;
-            replica.StorageLogger.LogInformation(
+            logger.LogInformation(
                 "{Node} is sending {Member} a snapshot up to entry {Index}: {Bytes} bytes{Part}.",
                 replica.Name, replica.NameOf(transfer.To), transfer.Snapshot.Header.Index, transfer.SizeBytes,
                 expanded?.Since > 0 ? $", with only the changes after revision {expanded.Since}" : "");
@@ -188,7 +191,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
                 Fail(transfer, $"no progress after byte {transfer.AcknowledgedOffset}");
             else if (transfer.IsReady)
                 SendNext(transfer, now);
-            else if (transfer.AwaitsBase && now >= transfer.NextBaseRequest && replica.Peers.Send(transfer.To, new SnapshotBaseWanted()))
+            else if (transfer.AwaitsBase && now >= transfer.NextBaseRequest && peers.Send(transfer.To, new SnapshotBaseWanted()))
                 transfer.NextBaseRequest = now + OfferPeriod;
         }
     }
@@ -199,7 +202,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
     /// </summary>
     private void ExtendDeadlinesWhileDelivering(OutgoingTransfer transfer, TimeSpan now)
     {
-        if (now - transfer.LastAdvance <= OfferPeriod || replica.Peers.GetReceiptAge(transfer.To) is not { } age) return;
+        if (now - transfer.LastAdvance <= OfferPeriod || peers.GetReceiptAge(transfer.To) is not { } age) return;
         var receiptAt = now - age;
         transfer.LastAdvance = now;
         if (receiptAt > transfer.LastHeard) transfer.LastHeard = receiptAt;
@@ -228,10 +231,10 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
 
         var inFlightBytes = transfer.NextOffset - transfer.AcknowledgedOffset;
         var fitsInWindow = transfer.NextOffset < transfer.SizeBytes
-            && (inFlightBytes == 0 || inFlightBytes + replica.SnapshotOptions.ChunkSizeBytes <= transfer.Window.SizeBytes);
+            && (inFlightBytes == 0 || inFlightBytes + snapshotOptions.ChunkSizeBytes <= transfer.Window.SizeBytes);
         if (transfer.IsReading || !fitsInWindow || !_sendRate.HasCapacity(now)) return;
         transfer.IsReading = true;
-        var length = (int)Math.Min(replica.SnapshotOptions.ChunkSizeBytes, transfer.SizeBytes - transfer.NextOffset);
+        var length = (int)Math.Min(snapshotOptions.ChunkSizeBytes, transfer.SizeBytes - transfer.NextOffset);
         var read = new ChunkRead(transfer.File, transfer.NextOffset, length) { InFlightBytes = transfer.Window.PeakBytes };
         disk.Run(read.Run, () => OnRead(transfer, read));
     }
@@ -242,7 +245,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
         var metadata = transfer.Snapshot.Header.Metadata;
 
         // This fails until the connection is established, so each tick tries again.
-        if (replica.Peers.Send(
+        if (peers.Send(
             transfer.To, new SnapshotOffer(transfer.Id, transfer.Term, metadata.Index, metadata.Term, transfer.SizeBytes)))
             transfer.NextOffer = now + OfferPeriod;
     }
@@ -260,7 +263,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
             return;
         }
 
-        if (!replica.Peers.Send(transfer.To, new SnapshotChunk(transfer.Id, offset, SnapshotChunks.ComputeCrc(offset, chunk), chunk)))
+        if (!peers.Send(transfer.To, new SnapshotChunk(transfer.Id, offset, SnapshotChunks.ComputeCrc(offset, chunk), chunk)))
         {
             transfer.IsOfferAccepted = false;
             return;
@@ -329,7 +332,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
 
     private void OnCorrupt(OutgoingTransfer transfer, SnapshotProgress progress)
     {
-        replica.StorageLogger.LogWarning(
+        logger.LogWarning(
             "A snapshot for {Member} was corrupted in transit ({Reason}). Resending from byte {Offset}.",
             replica.NameOf(transfer.To), GetSanitizedDetail(progress), progress.Offset);
         if (IsCorruptOnDisk(transfer, progress))
@@ -356,7 +359,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
 
     private void DiscardSnapshot(OutgoingTransfer transfer)
     {
-        replica.StorageLogger.LogError(
+        logger.LogError(
             "The snapshot of {Node} up to entry {Index} is corrupt on disk. Taking a new one. Check {Path} and the disk.",
             replica.Name, transfer.Snapshot.Header.Index, transfer.Snapshot.Path);
         disk.Snapshots.Discard(transfer.Snapshot);
@@ -370,7 +373,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
     private void OnDelivered(OutgoingTransfer transfer)
     {
         End(transfer);
-        replica.StorageLogger.LogInformation(
+        logger.LogInformation(
             "{Member} has the snapshot up to entry {Index}.", replica.NameOf(transfer.To), transfer.Snapshot.Header.Metadata.Index);
         host.Election.Tell(new SnapshotSent(transfer.To, transfer.Snapshot.Header.Metadata));
     }
@@ -378,7 +381,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
     private void Fail(OutgoingTransfer transfer, string why)
     {
         End(transfer);
-        replica.StorageLogger.LogWarning("The snapshot for {Member} was not delivered: {Reason}.", replica.NameOf(transfer.To), why);
+        logger.LogWarning("The snapshot for {Member} was not delivered: {Reason}.", replica.NameOf(transfer.To), why);
         host.Election.Tell(new SnapshotFailed(transfer.To));
     }
 

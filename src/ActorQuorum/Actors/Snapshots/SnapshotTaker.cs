@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
@@ -20,7 +21,10 @@ namespace ActorQuorum.Actors.Snapshots;
 /// renamed into place. Afterwards the Raft core is notified, so that it can truncate the log. If the disk is full, a value is corrupt or a
 /// file is locked, only the snapshot fails and the node keeps running.
 /// </remarks>
-internal sealed class SnapshotTaker(ActorHost host, Replica replica, MaintenanceDiskQueue disk)
+internal sealed class SnapshotTaker(
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, SnapshotOptions snapshotOptions, ValueStore? valueStore,
+    SnapshotFiles? snapshotFiles, DiskSpaceMonitor? diskSpace, ILogger logger, MaintenanceDiskQueue disk,
+    BlockedMaintenanceReporter blocked)
 {
     /// <summary>
     /// Progress is logged each time this many bytes of SSTables are written, which happens only when a large store first moves its keys to
@@ -30,18 +34,16 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
 
     private static readonly TimeSpan s_warningPause = TimeSpan.FromMinutes(1);
 
-    private readonly ByteRateLimiter _writeRate = new(replica.SnapshotOptions.RateBytes);
+    private readonly ByteRateLimiter _writeRate = new(snapshotOptions.RateBytes);
     private SnapshotDraft? _draft;
     private TimeSpan _nextWarning;
-    private long _previousIndex = replica.Storage.Durable.Snapshot.Index;
+    private long _previousIndex = replica.FirstSnapshot.Index;
 
     /// <summary>Raised with the new snapshot.</summary>
     public event Action<SnapshotFile>? Committed;
 
     /// <summary>Raised with the reason if the disk is full, a value is corrupt, or another process has locked the file.</summary>
     public event Action<string>? Abandoned;
-
-    public BlockedMaintenanceReporter Blocked { get; } = new(host, replica);
 
     /// <summary>The last entry of the snapshot that is being written. Null if there is none.</summary>
     public long? InProgressIndex => _draft?.Header.Index;
@@ -93,7 +95,7 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
     {
         if (draft.Writer is null)
         {
-            if (draft.Header.HasReferences) replica.Store.Values!.WriteBuffer.WriteAll();
+            if (draft.Header.HasReferences) valueStore!.WriteBuffer.WriteAll();
             RequireFreeSpace(draft, 0);
             draft.Writer = disk.Snapshots.Begin(draft.Header);
             draft.Writer.RequireFreeSpace = bytes => RequireFreeSpace(draft, bytes);
@@ -119,8 +121,8 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
     /// </summary>
     private void RequireFreeSpace(SnapshotDraft draft, long bytes)
     {
-        var listsFiles = replica.View.State.View.Index.HasFiles;
-        var keptBytes = listsFiles ? replica.Store.Values!.Options.ManifestReserveBytes : replica.Options.Log.ReserveBytes / 2;
+        var listsFiles = replica.State.View.Index.HasFiles;
+        var keptBytes = listsFiles ? valueStore!.Options.ManifestReserveBytes : storageOptions.ReserveBytes / 2;
         if (!disk.LeavesFree(bytes, keptBytes)) throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Header.Index));
     }
 
@@ -129,7 +131,7 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         if (draft.HasMore && draft.UnflushedBytes < MaintenanceDiskQueue.FlushBytes) return;
 
         // The values must be durable before a snapshot that refers to them replaces the log.
-        if (!draft.HasMore && draft.Header.HasReferences) replica.Store.Values!.Writer.Flush();
+        if (!draft.HasMore && draft.Header.HasReferences) valueStore!.Writer.Flush();
         draft.Writer!.Flush();
         draft.UnflushedBytes = 0;
     }
@@ -140,7 +142,7 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         _writeRate.Spend(draft.PieceBytes);
         if (draft.Capture.IndexBytes / ProgressBytes > (draft.Capture.IndexBytes - draft.PieceBytes) / ProgressBytes && draft.HasMore)
         {
-            replica.StorageLogger.LogInformation(
+            logger.LogInformation(
                 "{Node} has written about {MiB} MiB of keys to index files so far.", replica.Name, draft.Capture.IndexBytes >> 20);
         }
 
@@ -171,20 +173,20 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         _draft = null;
         draft.Capture.Dispose();
         var elapsed = host.Now - draft.StartedAt;
-        replica.StorageLogger.LogInformation(
+        logger.LogInformation(
             "{Node} took a snapshot up to entry {Index}: {Bytes} bytes in {Seconds:0.0} s.",
             replica.Name, draft.Header.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
-        if (replica.Snapshots is not null) host.Election.Tell(new SnapshotTaken(draft.Header.Metadata.Index));
+        if (snapshotFiles is not null) host.Election.Tell(new SnapshotTaken(draft.Header.Metadata.Index));
 
         // If the disk needs the log's space, have the core drop the entries (EntryUnusable). It drops only those up to the previous
         // snapshot, so that followers that are slightly behind still find the entries they need.
-        if (replica.Disk?.MustTruncateLog(replica.View.LogSizeBytes) == true) host.Election.Tell(new EntryUnusable(_previousIndex));
+        if (diskSpace?.MustTruncateLog(replica.LogSizeBytes) == true) host.Election.Tell(new EntryUnusable(_previousIndex));
         _previousIndex = draft.Header.Index;
         host.Storage.Tell(new SnapshotEnded(elapsed));
 
         // If the committed snapshot is the one that this draft wrote, tell the store which files it refers to.
         if (draft.References?.References is { } own && own == draft.Committed!.References) draft.Capture.OnCommitted(own);
-        Blocked.Clear(MaintenanceWork.Snapshot);
+        blocked.Clear(MaintenanceWork.Snapshot);
         Committed?.Invoke(draft.Committed!);
         disk.CleanUp();
     }
@@ -198,14 +200,14 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         if (host.Now >= _nextWarning)
         {
             _nextWarning = host.Now + s_warningPause;
-            replica.StorageLogger.LogWarning(
+            logger.LogWarning(
                 "{Node} could not finish a snapshot: {Reason}. It will retry later, and its log keeps growing until then.",
                 replica.Name, why);
         }
 
         host.Storage.Tell(new SnapshotEnded(host.Now - draft.StartedAt));
         if (draft.IsDiskFull)
-            Blocked.Report(MaintenanceWork.Snapshot, $"the disk has {replica.Disk?.FreeBytes >> 20} MiB free, which is too little");
+            blocked.Report(MaintenanceWork.Snapshot, $"the disk has {diskSpace?.FreeBytes >> 20} MiB free, which is too little");
         Abandoned?.Invoke(why);
     }
 

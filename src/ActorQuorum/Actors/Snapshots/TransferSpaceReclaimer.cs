@@ -1,6 +1,8 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;
@@ -12,7 +14,9 @@ namespace ActorQuorum.Actors.Snapshots;
 /// snapshot will replace: first value files, and then SSTables. The log, the term and the vote are kept. If the transfer fails after all,
 /// the deleted files are treated as corrupt.
 /// </summary>
-internal sealed class TransferSpaceReclaimer(Replica replica, MaintenanceDiskQueue disk)
+internal sealed class TransferSpaceReclaimer(
+    ReplicaView replica, StorageOptions storageOptions, ValueStore? valueStore, DiskSpaceMonitor? diskSpace, ILogger logger,
+    MaintenanceDiskQueue disk)
 {
     /// <summary>
     /// Returns whether the current state can safely be deleted to make space for the offered snapshot. The offer must come from the current
@@ -21,10 +25,10 @@ internal sealed class TransferSpaceReclaimer(Replica replica, MaintenanceDiskQue
     /// everything up to that entry. Or a corrupt value blocks the state machine before that entry, so that the current state is useless.
     /// </summary>
     public bool MayDiscard(MemberId from, SnapshotOffer offer) =>
-        replica.View.Core is { HealthIssue: not (MemberHealthIssue.LostEntries or MemberHealthIssue.Superseded) } core
+        replica.Core is { HealthIssue: not (MemberHealthIssue.LostEntries or MemberHealthIssue.Superseded) } core
         && (core.Leader, core.Term) == (from, offer.Term)
         && (core.LastIndex < offer.Index || core.LastTerm < offer.EntryTerm
-            || (replica.Store.Values is { Blocking: not null } && replica.View.State.AppliedIndex < offer.Index));
+            || (valueStore is { Blocking: not null } && replica.State.AppliedIndex < offer.Index));
 
     /// <summary>
     /// Returns whether this many bytes are free, after deleting files if that is allowed and frees enough. Runs on the disk thread.
@@ -33,14 +37,14 @@ internal sealed class TransferSpaceReclaimer(Replica replica, MaintenanceDiskQue
     {
         var freeBytes = disk.Snapshots.Files.GetFreeBytes(disk.Snapshots.Directory);
         if (freeBytes >= bytes) return true;
-        if (!incoming.MayDiscard || replica.Store.Values is not { } values) return false;
+        if (!incoming.MayDiscard || valueStore is not { } values) return false;
         values.Writer.Seal();
         List<ValueFile> files =
             [.. values.Files.All.Concat(values.Files.Indexes).Where(file => file is { State: not ValueFileState.Open, IsMissing: false })];
         if (freeBytes + files.Sum(file => file.SizeBytes) < bytes) return false;
 
         // Free some extra space, so that the node does not raise the NOSPACE alarm during the transfer.
-        var lackingBytes = bytes - freeBytes + replica.Options.Log.ReserveBytes + (replica.Disk?.WorkingSpaceBytes ?? 0);
+        var lackingBytes = bytes - freeBytes + storageOptions.ReserveBytes + (diskSpace?.WorkingSpaceBytes ?? 0);
         var discardedBytes = 0L;
         incoming.HasDiscarded = true;
 
@@ -53,7 +57,7 @@ internal sealed class TransferSpaceReclaimer(Replica replica, MaintenanceDiskQue
             else values.RepairQueue.Suspect(ValueFiles.ToLocation(file.Number, 0));
         }
 
-        replica.StorageLogger.LogWarning(
+        logger.LogWarning(
             "{Node} deleted {Bytes} bytes of its outdated files to free space for the snapshot from {Member}. "
             + "Until the snapshot is installed, reads of the keys in those files on this member wait or fail.",
             replica.Name, discardedBytes, replica.NameOf(incoming.From));

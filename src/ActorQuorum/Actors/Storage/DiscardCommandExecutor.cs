@@ -3,6 +3,7 @@ using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
@@ -26,7 +27,8 @@ namespace ActorQuorum.Actors.Storage;
 /// "Discarding lost values").</item>
 /// </list>
 /// </remarks>
-internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, SnapshotTrigger snapshots)
+internal sealed class DiscardCommandExecutor(
+    ActorHost host, ReplicaView replica, KeyValueStore store, ILogger logger, SnapshotTrigger snapshots)
 {
     /// <summary>
     /// The log indexes of the discard commands for which this process has rejected the blocked entry, but which it has not applied yet.
@@ -46,10 +48,10 @@ internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, Sn
     {
         if (Logged.IsEmpty) return false;
         if (FindMissed(appliedIndex) is not { } missed) return Find(appliedIndex + 1) is { IsCommitted: false };
-        var lost = replica.Store.Values?.RepairQueue.Lost;
+        var lost = store.Values?.RepairQueue.Lost;
         if (!missed.IsCommitted || lost is null || lost.WantedSnapshotIndex >= missed.Index) return true;
         lost.WantedSnapshotIndex = missed.Index;
-        replica.StorageLogger.LogWarning(
+        logger.LogWarning(
             "{Node} has applied entry {Index}, which the cluster rejected when an operator discarded lost values. "
             + "It is replacing its state with the leader's.",
             replica.Name, missed.Command.BlockedIndex);
@@ -73,7 +75,7 @@ internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, Sn
     /// </summary>
     public DiscardValuesCommand? Take(long index)
     {
-        if (Find(index) is not { } logged || replica.Store.Current.HasChangedKeys || !_executed.Add(logged.Index)) return null;
+        if (Find(index) is not { } logged || store.Current.HasChangedKeys || !_executed.Add(logged.Index)) return null;
         LogRejection(index);
         return logged.Command;
     }
@@ -89,7 +91,7 @@ internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, Sn
             ? (blocking.Key, blocking.ModRevision)
             : null;
 
-    public void LogRejection(long index) => replica.StorageLogger.LogWarning(
+    public void LogRejection(long index) => logger.LogWarning(
         "{Node} has rejected the write in entry {Index}, because it needs a value that an operator discarded. "
         + "If the write had succeeded before a restart, its effect is lost.",
         replica.Name, index);
@@ -98,10 +100,10 @@ internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, Sn
     {
         if (DiscardValuesCommand.Decode(entry.Payload.Span) is not { } command) return;
         _executed.Remove(entry.Index);
-        replica.StorageLogger.LogWarning(
+        logger.LogWarning(
             "{Node} has discarded the lost values of these keys at an operator's request: {Keys}. "
             + "Its history now begins at revision {Revision}.",
-            replica.Name, LostKey.List([.. command.Values.Select(value => value.Key)]), Math.Max(1, replica.Store.Compacted));
+            replica.Name, LostKey.List([.. command.Values.Select(value => value.Key)]), Math.Max(1, store.Compacted));
 
         // Take a snapshot, because the old one refers to the lost values. Also drop the log up to here if an entry was rejected, so that a
         // lagging member gets the new snapshot instead of that entry.
@@ -112,14 +114,14 @@ internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, Sn
     public void OnInstalled()
     {
         _executed.Clear();
-        replica.Store.Values?.RepairQueue.Lost.WantedSnapshotIndex = 0;
+        store.Values?.RepairQueue.Lost.WantedSnapshotIndex = 0;
     }
 
     /// <summary>
     /// Finds a command that rejects an entry which this member has already applied. Returns null in a single-member cluster, where there is
     /// no other member to disagree with.
     /// </summary>
-    private LoggedDiscard? FindMissed(long appliedIndex) => replica.View.Members.Count == 1 ? null : Logged.FirstOrDefault(logged =>
+    private LoggedDiscard? FindMissed(long appliedIndex) => replica.Members.Count == 1 ? null : Logged.FirstOrDefault(logged =>
         logged.Command.BlockedIndex > 0 && logged.Command.BlockedIndex <= appliedIndex && appliedIndex < logged.Index
         && !_executed.Contains(logged.Index));
 }

@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using ActorQuorum.Actors.Processors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
@@ -14,6 +16,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using Akka.Actor;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Storage;
 
@@ -29,7 +32,9 @@ namespace ActorQuorum.Actors.Storage;
 /// command stays blocked until an operator discards the value (<see cref="DiscardCommandExecutor"/>).</para>
 /// </remarks>
 internal sealed class EntryApplier(
-    ActorHost host, Replica replica, IndexWaiters waiters, SnapshotTrigger snapshots, OutcomeCheck? outcomeCheck)
+    ActorHost host, ReplicaView replica, NodeOptions options, StorageStatus storageStatus, KeyValueStore store,
+    SnapshotFiles? snapshotFiles, RevisionCheck revisions, NodeMetrics metrics, ILogger logger, IndexWaiters waiters,
+    SnapshotTrigger snapshots, WriteStall stall, LeaderStateResync resync, OutcomeCheck? outcomeCheck)
 {
     private const long ResultBytesPerSlice = 4 << 20;
     private const int MaxPauseMilliseconds = 250;
@@ -43,13 +48,10 @@ internal sealed class EntryApplier(
     /// <summary>Long reads pause while a committed entry has waited for more than this time.</summary>
     private static readonly TimeSpan s_maxLag = TimeSpan.FromMilliseconds(100);
 
-    private readonly KeyValueStore _store = replica.Store;
     private readonly long _writeSessionId = (long)replica.Seed;
     private readonly Queue<(ImmutableArray<Entry> Entries, TimeSpan AddedAt)> _toApply = new();
-    private readonly DiscardCommandExecutor _discards = new(host, replica, snapshots);
-    private readonly WriteStall _stall = new(host, replica, snapshots);
-    private readonly LeaderStateResync _resync = new(host, replica, snapshots);
-    private readonly LegacyProcessorReplayCheck _replay = new(replica, outcomeCheck?.Problems);
+    private readonly DiscardCommandExecutor _discards = new(host, replica, store, logger, snapshots);
+    private readonly LegacyProcessorReplayCheck _replay = new(replica, options, store, snapshotFiles, outcomeCheck?.Problems);
     private readonly KeyPrefetch _prefetch = new(replica);
 
     /// <summary>The results of puts that this node forwarded to the leader, which it can return from its own state machine.</summary>
@@ -65,9 +67,9 @@ internal sealed class EntryApplier(
     private bool _isRejectingLocally;
     private IDiskThread? _worker;
     private bool _isWorkerBusy;
-    private long _appliedIndex = replica.View.State.AppliedIndex;
+    private long _appliedIndex = replica.State.AppliedIndex;
     private long _appliedTerm;
-    private long _reportedIndex = replica.View.State.AppliedIndex;
+    private long _reportedIndex = replica.State.AppliedIndex;
     private long _unreportedBytes;
     private long _reportedPurge;
 
@@ -98,10 +100,10 @@ internal sealed class EntryApplier(
     /// the cluster.
     /// </summary>
     private bool MustWait => (_repair is { IsCompleted: false } && _discards.Find(_appliedIndex + 1) is null)
-        || _store.Values?.WriteBuffer.IsFull == true || IsAwaitingCluster;
+        || store.Values?.WriteBuffer.IsFull == true || IsAwaitingCluster;
 
     /// <summary>Whether applying waits for the leader's snapshot, or for a discard command to be committed or overwritten.</summary>
-    private bool IsAwaitingCluster => _discards.MustWait(_appliedIndex) || _resync.IsWaiting;
+    private bool IsAwaitingCluster => _discards.MustWait(_appliedIndex) || resync.IsWaiting;
 
     public void SetDiscardCommands(ImmutableArray<LoggedDiscard> logged)
     {
@@ -124,8 +126,8 @@ internal sealed class EntryApplier(
             Report();
         }
 
-        _resync.StopWaitingIfFutile();
-        _isStalled = _toApply.Count > 0 && _store.Current.IsIndexIdle && _stall.MustWait;
+        resync.StopWaitingIfFutile();
+        _isStalled = _toApply.Count > 0 && store.Current.IsIndexIdle && stall.MustWait;
         if (_toApply.Count > 0 && !_isWorkerBusy && !_isStalled && !MustWait) ApplyAndReport();
         ThrottleLongReads();
     }
@@ -135,28 +137,28 @@ internal sealed class EntryApplier(
     {
         var lag = _repair is null && _toApply.TryPeek(out var oldest) ? host.Now - oldest.AddedAt : TimeSpan.Zero;
         var pause = (int)Math.Min(lag.TotalMilliseconds / 2, MaxPauseMilliseconds);
-        _store.Watches.Reader.Lanes?.PauseMilliseconds = lag > s_maxLag ? pause : 0;
+        store.Watches.Reader.Lanes?.PauseMilliseconds = lag > s_maxLag ? pause : 0;
     }
 
     private void ApplyAndReport()
     {
         ApplySlice();
-        _stall.OnSliceApplied();
-        _resync.DropLegacyCommands(_appliedIndex);
-        if (_store.Current.BlockingValue is { } corrupt) SetBlocking(corrupt);
+        stall.OnSliceApplied();
+        resync.DropLegacyCommands(_appliedIndex);
+        if (store.Current.BlockingValue is { } corrupt) SetBlocking(corrupt);
         Publish();
 
         // The ElectionActor reads the applied index whenever it handles a message. Send it an extra message only if it may be waiting: when
         // half of its limit on unapplied entries or bytes has been freed, or when it is a leader with processors (users' command handlers),
         // which run only once the whole log is applied.
-        if (2 * (_appliedIndex - _reportedIndex) >= replica.Options.Limits.ApplyWindow || _unreportedBytes >= replica.LogMemoryBytes / 2
-            || (outcomeCheck is not null && replica.View.Core.Leader == replica.Self))
+        if (2 * (_appliedIndex - _reportedIndex) >= options.Limits.ApplyWindow || _unreportedBytes >= options.LogMemoryBytes / 2
+            || (outcomeCheck is not null && replica.Core.Leader == replica.Self))
         {
             (_reportedIndex, _unreportedBytes) = (_appliedIndex, 0);
             host.Election.Tell(new Applied(_appliedIndex));
         }
 
-        var background = _store.Current.BackgroundWork;
+        var background = store.Current.BackgroundWork;
         Report(isPaused: background is null && _toApply.Count > 0 && !IsBlocked);
         if (background is not null) StartWorker(background);
     }
@@ -183,7 +185,7 @@ internal sealed class EntryApplier(
         Continue();
     }
 
-    public void AwaitLeaderState() => _resync.Repair(_appliedIndex);
+    public void AwaitLeaderState() => resync.Repair(_appliedIndex);
 
     /// <summary>Replaces the state with a leader's snapshot. The waiting entries that it includes are dropped.</summary>
     public void Install(InstallState install)
@@ -204,8 +206,8 @@ internal sealed class EntryApplier(
             _discards.OnInstalled();
             SetBlocking(null);
             Publish();
-            _resync.OnInstalled();
-            _resync.DropLegacyCommands(_appliedIndex);
+            resync.OnInstalled();
+            resync.DropLegacyCommands(_appliedIndex);
             RecordRevision();
             ThrottleLongReads();
             snapshots.ResetCounters(metadata);
@@ -219,7 +221,7 @@ internal sealed class EntryApplier(
 
     public void FreeMemory()
     {
-        _store.Compactions.FreeBatch();
+        store.Compactions.FreeBatch();
         Publish();
     }
 
@@ -229,7 +231,7 @@ internal sealed class EntryApplier(
     public void Report(bool isPaused = false)
     {
         if (_rejectedIndex > 0) return;
-        var (leases, waits) = (_store.Leases.TakeChanges(), waiters.TakeCompleted(_appliedIndex));
+        var (leases, waits) = (store.Leases.TakeChanges(), waiters.TakeCompleted(_appliedIndex));
         if (leases is null && waits.IsEmpty && !isPaused && _ownWrites.Count == 0 && !_hasSkippedEntries) return;
         host.Node.Tell(
             new StateApplied(leases, waits, isPaused) { OwnWrites = [.. _ownWrites], HasSkippedEntries = _hasSkippedEntries });
@@ -239,10 +241,10 @@ internal sealed class EntryApplier(
 
     private void Publish()
     {
-        replica.View.State = _store.Publish(_appliedIndex, _appliedTerm);
-        _store.NotifyPublished();
+        storageStatus.State = store.Publish(_appliedIndex, _appliedTerm);
+        store.NotifyPublished();
         ReportPurge();
-        if (_store.Values?.WriteBuffer.HasBatch != true || host.AreValuesBeingWritten) return;
+        if (store.Values?.WriteBuffer.HasBatch != true || host.AreValuesBeingWritten) return;
         host.AreValuesBeingWritten = true;
         host.Maintenance.Tell(NodeTick.Instance);
     }
@@ -253,8 +255,8 @@ internal sealed class EntryApplier(
     /// </summary>
     private void ReportPurge()
     {
-        var (revision, index) = _store.Compactions.LastPurge;
-        if (revision <= _reportedPurge || index <= replica.Storage.RecoveredIndex) return;
+        var (revision, index) = store.Compactions.LastPurge;
+        if (revision <= _reportedPurge || index <= replica.RecoveredIndex) return;
         _reportedPurge = revision;
         host.Maintenance.Tell(new PurgeRequested(revision));
     }
@@ -264,15 +266,15 @@ internal sealed class EntryApplier(
     /// </summary>
     private void RecordRevision()
     {
-        if (_discards.Logged.IsEmpty && _rejectedIndex == 0) replica.Revisions.Record(_appliedIndex, _store.Revision);
-        else replica.Revisions.Reset();
+        if (_discards.Logged.IsEmpty && _rejectedIndex == 0) revisions.Record(_appliedIndex, store.Revision);
+        else revisions.Reset();
     }
 
     private void SetBlocking(StoredValue? value)
     {
-        _store.Values?.Blocking = value;
-        if (value is null) _store.Values?.RepairQueue.Lost.BlockedIndex = 0;
-        _repair = value is null ? null : _store.Values!.RepairQueue.Find(value) ?? Task.FromResult(true);
+        store.Values?.Blocking = value;
+        if (value is null) store.Values?.RepairQueue.Lost.BlockedIndex = 0;
+        _repair = value is null ? null : store.Values!.RepairQueue.Find(value) ?? Task.FromResult(true);
     }
 
     /// <summary>Resumes an unfinished command, and returns null if it is still unfinished.</summary>
@@ -290,23 +292,23 @@ internal sealed class EntryApplier(
         var isLost = _repair is { Result: false };
 
         // If the command was already retried without its response and has blocked again, its writes need the value.
-        var isNeeded = _store.Current.IsResponseOmitted;
-        if (_repair is not null) _store.Current.IsResponseOmitted = isLost;
+        var isNeeded = store.Current.IsResponseOmitted;
+        if (_repair is not null) store.Current.IsResponseOmitted = isLost;
         _repair = null;
-        if (!isLost || !isNeeded) return _store.Continue();
-        var discarded = _discards.FindDiscardedValue((KeyVersion)_store.Current.BlockingValue!);
+        if (!isLost || !isNeeded) return store.Continue();
+        var discarded = _discards.FindDiscardedValue((KeyVersion)store.Current.BlockingValue!);
 
         // Keep waiting for the value, unless an operator has discarded it, or this is the only member and the entry is newer than its last
         // restart.
         if (discarded is null
-            && (!snapshots.IsSingleMember || replica.View.Members.Count > 1 || entry.Index <= replica.Storage.RecoveredIndex))
+            && (!snapshots.IsSingleMember || replica.Members.Count > 1 || entry.Index <= replica.RecoveredIndex))
         {
-            _store.Values!.RepairQueue.Lost.BlockedIndex = entry.Index;
-            return _store.Continue();
+            store.Values!.RepairQueue.Lost.BlockedIndex = entry.Index;
+            return store.Continue();
         }
 
         _isRejectingLocally = true;
-        if (discarded is not { } value) return _store.RejectBlocked();
+        if (discarded is not { } value) return store.RejectBlocked();
         _discards.LogRejection(entry.Index);
         return Reject(entry, [value]);
     }
@@ -314,7 +316,7 @@ internal sealed class EntryApplier(
     private CommandResult? Reject(Entry entry, ImmutableArray<(byte[] Key, long Revision)> lost)
     {
         SetBlocking(null);
-        return _store.RejectAndDiscardLostValues(entry.Index, entry.Payload, lost);
+        return store.RejectAndDiscardLostValues(entry.Index, entry.Payload, lost);
     }
 
     private void OnRejectedLocally(long index)
@@ -328,7 +330,7 @@ internal sealed class EntryApplier(
     private void ApplySlice()
     {
         var (startedAt, firstIndex, resultBytes) = (host.Now, _appliedIndex, 0L);
-        var sliceTime = _appliedIndex < replica.Storage.RecoveredIndex ? s_replaySliceTime : s_sliceTime;
+        var sliceTime = _appliedIndex < replica.RecoveredIndex ? s_replaySliceTime : s_sliceTime;
         while (_toApply.TryPeek(out var next) && TryApply(next.Entries[_nextEntryOffset], ref resultBytes))
         {
             if (++_nextEntryOffset == next.Entries.Length)
@@ -341,7 +343,7 @@ internal sealed class EntryApplier(
             if (_toApply.Count == 0 || resultBytes >= ResultBytesPerSlice || host.Now - startedAt >= sliceTime) break;
         }
 
-        replica.Metrics.Applied += _appliedIndex - firstIndex;
+        metrics.Applied += _appliedIndex - firstIndex;
     }
 
     /// <summary>Returns false if the entry must wait, or is a long command that is not complete yet.</summary>
@@ -351,30 +353,30 @@ internal sealed class EntryApplier(
         CommandResult? result = null;
         if (entry.Kind == EntryKind.Command)
         {
-            if (!_isCommandUnfinished && _resync.TryRequestSnapshotInsteadOf(entry)) return false;
+            if (!_isCommandUnfinished && resync.TryRequestSnapshotInsteadOf(entry)) return false;
             if (outcomeCheck is not null && !_isCommandUnfinished && !waiters.IsOwn(entry)) outcomeCheck.Schedule(entry);
 
             // Reject the entry if a discard command names it. Otherwise resume it if it is unfinished, or else begin it.
             result = _discards.Take(entry.Index) is { } discard ? Reject(entry, discard.Values)
                 : _isCommandUnfinished ? ContinueCommand(entry)
-                : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));
+                : store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));
             _isCommandUnfinished = result is null;
             if (result is null) return false;
             if (_isRejectingLocally) OnRejectedLocally(entry.Index);
-            if (_store.Values?.Blocking is not null) SetBlocking(null);
+            if (store.Values?.Blocking is not null) SetBlocking(null);
             resultBytes += result.Payload.Length;
             _discards.OnApplied(entry);
-            _resync.OnCommandApplied(entry);
+            resync.OnCommandApplied(entry);
             _replay.OnCommandApplied(entry);
             if (result.IsSuccess && !waiters.IsOwn(entry) && WriteEnvelope.FindPutNumber(entry.Payload.Span, _writeSessionId) is { } number)
                 _ownWrites.Add(new(number, result));
         }
         else if (entry.Kind == EntryKind.FeatureLevel)
         {
-            _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
+            store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         }
 
-        waiters.CompleteCommands(entry, result, _store.Outcomes.Results);
+        waiters.CompleteCommands(entry, result, store.Outcomes.Results);
         snapshots.Add(entry);
         _unreportedBytes += entry.SizeBytes;
         (_appliedIndex, _appliedTerm) = (entry.Index, entry.Term);

@@ -11,7 +11,7 @@ namespace ActorQuorum.Actors.Storage;
 /// Warms the key index's cache for <see cref="EntryApplier"/>. When one put has missed the cache and must read the disk on the worker
 /// thread, the same job also looks up the keys of the puts queued behind it, so that those can be applied without a job each.
 /// </summary>
-internal sealed class KeyPrefetch(Replica replica)
+internal sealed class KeyPrefetch(ReplicaView replica)
 {
     private const int MaxFetchedEntries = 256;
     private const int MaxFetchedKeys = 1024;
@@ -29,10 +29,10 @@ internal sealed class KeyPrefetch(Replica replica)
     /// </summary>
     public Action AddFetching(Action work, IEnumerable<Entry> waiting)
     {
-        var index = replica.View.State.View.Index;
+        var index = replica.State.View.Index;
 
         // Skip the entry at AppliedIndex + 1, which the job itself applies.
-        var first = replica.View.State.AppliedIndex + 2;
+        var first = replica.State.AppliedIndex + 2;
         if (first <= _fetchedIndex) return work;
         List<Entry> next = [.. waiting.SkipWhile(entry => entry.Index < first).Take(MaxFetchedEntries)];
         return work + (() => Fetch(index, next));

@@ -2,8 +2,10 @@ using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
@@ -18,10 +20,12 @@ namespace ActorQuorum.Actors.Storage;
 /// processor (a user's command handler) from before feature level 11. Its result is not in the log, and running a handler that has changed
 /// since then could give a different result.
 /// </remarks>
-internal sealed class LeaderStateResync(ActorHost host, Replica replica, SnapshotTrigger snapshots)
+internal sealed class LeaderStateResync(
+    ActorHost host, ReplicaView replica, StorageStatus storageStatus, KeyValueStore store, SnapshotFiles? snapshotFiles,
+    RevisionCheck revisions, ILogger logger, SnapshotTrigger snapshots)
 {
     /// <summary>The index of the last legacy command that no snapshot has replaced yet, or zero.</summary>
-    private long _lastLegacyIndex = replica.Storage.LastProcessIndex;
+    private long _lastLegacyIndex = replica.LastProcessIndex;
 
     private bool _isWaiting;
 
@@ -29,7 +33,7 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
     /// Whether a snapshot can come: this node is not the leader, and has no problem that keeps it from catching up.
     /// </summary>
     private bool CanGetLeaderSnapshot =>
-        replica.View.Core.Leader != replica.Self && replica.View.Problems.Find(ProblemKind.CannotCatchUp) is null;
+        replica.Core.Leader != replica.Self && !replica.CannotCatchUp;
 
     /// <summary>Whether applying must pause, so that the member does not advance beyond the snapshot that it has requested.</summary>
     public bool IsWaiting => _isWaiting;
@@ -39,32 +43,32 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
     /// </summary>
     public void StopWaitingIfFutile()
     {
-        if (_isWaiting && !replica.View.NeedsReplacementState && !CanGetLeaderSnapshot) WaitForSnapshot(0);
+        if (_isWaiting && !storageStatus.NeedsReplacementState && !CanGetLeaderSnapshot) WaitForSnapshot(0);
     }
 
     /// <summary>Pauses applying until the leader's snapshot has replaced this member's diverged state.</summary>
     public void Repair(long appliedIndex)
     {
-        replica.View.NeedsReplacementState = true;
+        storageStatus.NeedsReplacementState = true;
         WaitForSnapshot(appliedIndex);
     }
 
     /// <summary>Returns true, and requests a snapshot, if the entry is a legacy command that this follower is about to replay.</summary>
     public bool TryRequestSnapshotInsteadOf(Entry command)
     {
-        if (command.Index > replica.Storage.RecoveredIndex || !ProcessFields.Is(command.Payload.Span) || !CanGetLeaderSnapshot)
+        if (command.Index > replica.RecoveredIndex || !ProcessFields.Is(command.Payload.Span) || !CanGetLeaderSnapshot)
             return false;
-        replica.StorageLogger.LogInformation(
+        logger.LogInformation(
             "{Node} is copying the leader's state, to avoid running old processor commands again with handlers that may have changed",
             replica.Name);
-        WaitForSnapshot(Math.Max(command.Index, replica.View.Core.CommitIndex));
+        WaitForSnapshot(Math.Max(command.Index, replica.Core.CommitIndex));
         return true;
     }
 
     /// <summary>Records the last legacy command, which a member that was behind receives from the leader's log.</summary>
     public void OnCommandApplied(Entry command)
     {
-        if (replica.Store.Level < FeatureLevel.Outcomes && ProcessFields.Is(command.Payload.Span))
+        if (store.Level < FeatureLevel.Outcomes && ProcessFields.Is(command.Payload.Span))
             _lastLegacyIndex = Math.Max(_lastLegacyIndex, command.Index);
     }
 
@@ -74,20 +78,20 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
     /// </summary>
     public void DropLegacyCommands(long index)
     {
-        if (_lastLegacyIndex == 0 || replica.Store.Level < FeatureLevel.Outcomes || index < replica.ReplayEnd) return;
+        if (_lastLegacyIndex == 0 || store.Level < FeatureLevel.Outcomes || index < replica.ReplayEnd) return;
         var last = Math.Min(_lastLegacyIndex, index);
         _lastLegacyIndex = 0;
         host.Election.Tell(new EntryUnusable(last));
-        if (replica.Snapshots is null) host.Election.Tell(new SnapshotTaken(index));
+        if (snapshotFiles is null) host.Election.Tell(new SnapshotTaken(index));
         else snapshots.RequireCovering(last);
     }
 
     public void OnInstalled()
     {
-        if (_isWaiting) replica.Revisions.Reset();
+        if (_isWaiting) revisions.Reset();
         _isWaiting = false;
-        if (!replica.View.NeedsReplacementState) return;
-        replica.View.NeedsReplacementState = false;
+        if (!storageStatus.NeedsReplacementState) return;
+        storageStatus.NeedsReplacementState = false;
         host.Node.Tell(new StateRepaired());
     }
 
@@ -98,7 +102,7 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
     private void WaitForSnapshot(long index)
     {
         _isWaiting = index > 0;
-        replica.Store.Values!.RepairQueue.Lost.WantedSnapshotIndex = index;
+        store.Values!.RepairQueue.Lost.WantedSnapshotIndex = index;
         host.Maintenance.Tell(NodeTick.Instance);
     }
 }

@@ -1,6 +1,9 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Wal;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Remoting;
 using ActorQuorum.Replicas;
 using Akka.Actor;
 
@@ -14,7 +17,8 @@ namespace ActorQuorum.Actors.Storage;
 /// Without going through the actor, the disk thread reports a durable batch to the Raft core, sends the messages that had to wait for the
 /// flush, and starts the next batch.
 /// </remarks>
-internal sealed class LogWriter(ActorHost host, Replica replica)
+internal sealed class LogWriter(
+    ActorHost host, StorageStatus storageStatus, ILogStore log, DiskSpaceMonitor? diskSpace, IPeers peers, NodeMetrics metrics)
 {
     private readonly IDiskThread _disk = host.StartDiskThread("disk");
     private readonly Lock _gate = new();
@@ -34,7 +38,7 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
 
     public void Add(PersistRequest persist)
     {
-        replica.Disk?.ChargeWrite(GetSize(persist));
+        diskSpace?.ChargeWrite(GetSize(persist));
         lock (_gate)
         {
             if (_onClosed is null) _next.Add(persist);
@@ -53,7 +57,7 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
     public bool TryWriteSyncMarker()
     {
         if (_next.Count > 0 || !TryEnter()) return false;
-        _disk.Run(replica.Log.WriteSyncMark, Flush, WriteNext);
+        _disk.Run(log.WriteSyncMark, Flush, WriteNext);
         return true;
     }
 
@@ -93,7 +97,7 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
         }
 
         // An empty batch means that the log is closing. A batch without changes is durable at once, because all earlier batches are.
-        if (_writing.Count == 0) _disk.Run(replica.Log.Close, replica.Log.Dispose, _onClosed!);
+        if (_writing.Count == 0) _disk.Run(log.Close, log.Dispose, _onClosed!);
         else if (_writing.TrueForAll(IsEmpty)) OnDurable();
         else WriteBatch();
     }
@@ -102,39 +106,39 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
     {
         _writeBeganAt = host.Now;
         host.LogWrite.Begin(_writeBeganAt);
-        var (write, flush, done) = _job ??= (() => replica.Log.Write(_writing), Flush, OnWritten);
+        var (write, flush, done) = _job ??= (() => log.Write(_writing), Flush, OnWritten);
         _disk.Run(write, flush, done);
     }
 
     private void Flush()
     {
         var startedAt = host.Now;
-        replica.Log.Flush();
-        replica.Metrics.FsyncSeconds.Record((host.Now - startedAt).TotalSeconds);
+        log.Flush();
+        metrics.FsyncSeconds.Record((host.Now - startedAt).TotalSeconds);
     }
 
     private void OnWritten()
     {
         var sizeBytes = 0L;
         foreach (var persist in _writing) sizeBytes += GetSize(persist);
-        replica.Disk?.OnWritten(sizeBytes);
+        diskSpace?.OnWritten(sizeBytes);
         var now = host.Now;
-        replica.View.RecentWrites.Add(sizeBytes, now - _writeBeganAt, now);
+        storageStatus.RecentWrites.Add(sizeBytes, now - _writeBeganAt, now);
         OnDurable();
     }
 
     private void OnDurable()
     {
-        var (last, trim) = (_writing[^1], replica.Log.TakeTrimJob());
-        replica.View.LogSizeBytes = replica.Log.SizeBytes;
-        replica.Metrics.BatchEntries?.Record(_writing.Sum(persist => persist.Entries.Length));
+        var (last, trim) = (_writing[^1], log.TakeTrimJob());
+        storageStatus.LogSizeBytes = log.SizeBytes;
+        metrics.BatchEntries?.Record(_writing.Sum(persist => persist.Entries.Length));
         host.Election.Tell(new Persisted(last.LastIndex, last.Generation, last.Sequence));
         foreach (var persist in _writing)
         {
             foreach (var message in persist.OnceDurable)
             {
-                var wasSent = replica.Peers.Send(message);
-                replica.Metrics.FindPeer(message.To)?.RecordSend(wasSent);
+                var wasSent = peers.Send(message);
+                metrics.FindPeer(message.To)?.RecordSend(wasSent);
             }
         }
 

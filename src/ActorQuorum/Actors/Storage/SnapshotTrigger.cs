@@ -1,8 +1,11 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.StateMachine.Operations;
@@ -20,7 +23,9 @@ namespace ActorQuorum.Actors.Storage;
 /// LSM tree's memtables and lists the live files, so one is also taken when the memtables are full, when it would let files be deleted,
 /// when users or roles have changed, and on request.
 /// </remarks>
-internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
+internal sealed class SnapshotTrigger(
+    ActorHost host, ReplicaView replica, SnapshotOptions snapshotOptions, StorageStatus storageStatus, KeyValueStore store,
+    SnapshotFiles? snapshotFiles, DiskSpaceMonitor? diskSpace, ILogger logger)
 {
     /// <summary>
     /// The pause after a snapshot, as a multiple of the time that the snapshot took. The node therefore spends at most 10% of its time on
@@ -48,8 +53,8 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     /// The snapshot metadata, with the membership as of the last applied entry. Its index and term are those of the last snapshot or
     /// membership change; <see cref="Metadata"/> has the current ones.
     /// </summary>
-    private SnapshotMetadata _metadata = replica.Storage.Durable.Snapshot;
-    private (long Index, long Term) _applied = (replica.Storage.Durable.Snapshot.Index, replica.Storage.Durable.Snapshot.Term);
+    private SnapshotMetadata _metadata = replica.FirstSnapshot;
+    private (long Index, long Term) _applied = (replica.FirstSnapshot.Index, replica.FirstSnapshot.Term);
     private long _entriesSince;
     private long _bytesSince;
     private long _versionsBefore;
@@ -61,24 +66,24 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
 
     /// <summary>A log index that a snapshot must cover (see <see cref="RequireCovering"/>).</summary>
     private long _neededIndex;
-    private AuthState _savedUsers = replica.View.State.View.Auth;
+    private AuthState _savedUsers = replica.State.View.Auth;
     private TimeSpan _usersNotBefore;
 
     /// <summary>
     /// Whether the newest snapshot is out of date about where values are stored: it contains values that are now in value files, or it
     /// refers to locations from which they have been copied.
     /// </summary>
-    private bool _haveValuesMoved = replica.Snapshots?.Newest is { References: null } && replica.View.State.View.Keys.Sizes.DiskBytes > 0;
+    private bool _haveValuesMoved = snapshotFiles?.Newest is { References: null } && replica.State.View.Keys.Sizes.DiskBytes > 0;
 
     /// <summary>The size of the store at the last snapshot.</summary>
-    private long _capturedBytes = replica.View.State.StoreBytes;
+    private long _capturedBytes = replica.State.StoreBytes;
 
     /// <summary>
     /// Whether a snapshot is wanted although the log may not have grown. The reasons, in the order of the code: values have moved, the
     /// store has shrunk to less than half, an entry must be covered, sealed memtables await their flush (<c>Older</c> holds the LSM layers
     /// below the active memtable), or the last snapshot failed on a full disk.
     /// </summary>
-    public bool IsWanted => replica.Snapshots is not null && replica.View.State is var state
+    public bool IsWanted => snapshotFiles is not null && replica.State is var state
         && (_haveValuesMoved || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
             || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedOnFullDisk)));
 
@@ -88,7 +93,7 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     /// until then.
     /// </summary>
     public bool HasUnsavedUsers =>
-        replica.Snapshots is not null && !replica.SnapshotOptions.IgnoresUsers && replica.View.State.View.Auth is var users
+        snapshotFiles is not null && !snapshotOptions.IgnoresUsers && replica.State.View.Auth is var users
         && (users.IsEnabled || _savedUsers.IsEnabled)
         && (users.Version != _savedUsers.Version || !users.TokenKey.Span.SequenceEqual(_savedUsers.TokenKey.Span));
 
@@ -103,34 +108,34 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     /// <summary>
     /// Whether the last snapshot failed on a full disk. Only a later snapshot clears that problem, so even an idle node must retry.
     /// </summary>
-    private bool HasFailedOnFullDisk => !Covers(_metadata.Index) && replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+    private bool HasFailedOnFullDisk => !Covers(_metadata.Index) && replica.IsMaintenanceBlocked;
 
     private SnapshotMetadata Metadata => _metadata with { Index = _applied.Index, Term = _applied.Term };
 
     /// <summary>Whether the disk is nearly full, and a snapshot would be smaller than the log that it replaces.</summary>
-    private bool WouldFreeDisk => replica.View.DiskSpace != DiskSpace.Enough && _bytesSince > replica.View.State.MemoryBytes;
+    private bool WouldFreeDisk => replica.DiskSpace != DiskSpace.Enough && _bytesSince > replica.State.MemoryBytes;
 
     /// <summary>
     /// Whether the log uses disk space that the store needs, and a snapshot would be smaller. The usual pause is then skipped.
     /// </summary>
-    private bool IsLogTooLong => replica.Disk?.IsLogTooLong(_bytesSince) == true && _bytesSince > replica.View.State.MemoryBytes;
+    private bool IsLogTooLong => diskSpace?.IsLogTooLong(_bytesSince) == true && _bytesSince > replica.State.MemoryBytes;
 
     /// <summary>Whether flushing the memtable would use a large part of a small disk.</summary>
     private bool IsMemtableTooLarge =>
-        replica.Store.Files.WantsIndexFiles && replica.Disk?.IsMemtableTooLarge(replica.View.State.View.Index.History.WrittenBytes) == true;
+        store.Files.WantsIndexFiles && diskSpace?.IsMemtableTooLarge(replica.State.View.Index.History.WrittenBytes) == true;
 
     /// <summary>
     /// Whether large deletes have left sealed memtables that use much memory, or that keep many layers from being merged.
     /// </summary>
-    private bool HasManyMemtables => replica.View.State.View.Index.Older is { HasMemtables: true } layers
-        && (layers.All.Length >= MergePlanner.MaxLayers || layers.MemoryBytes >= replica.Store.Values!.Options.IndexMemoryBytes);
+    private bool HasManyMemtables => replica.State.View.Index.Older is { HasMemtables: true } layers
+        && (layers.All.Length >= MergePlanner.MaxLayers || layers.MemoryBytes >= store.Values!.Options.IndexMemoryBytes);
 
     /// <summary>
     /// Whether the node is replaying its log and has the disk space to finish first. A snapshot would slow the replay, and be outdated at
     /// once.
     /// </summary>
-    private bool WaitsForReplay => _applied.Index < replica.ReplayEnd && replica.View.DiskSpace == DiskSpace.Enough
-        && replica.Disk is not { IsNearReserve: true } && Covers(_neededIndex);
+    private bool WaitsForReplay => _applied.Index < replica.ReplayEnd && replica.DiskSpace == DiskSpace.Enough
+        && diskSpace is not { IsNearReserve: true } && Covers(_neededIndex);
 
     public void Add(Entry applied)
     {
@@ -147,7 +152,7 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     /// <summary>Keeps taking snapshots until one covers the applied entry at this index.</summary>
     public void RequireCovering(long index) => _neededIndex = Math.Max(_neededIndex, index);
 
-    public bool Covers(long index) => index <= (replica.Snapshots?.Newest?.Header.Index ?? 0);
+    public bool Covers(long index) => index <= (snapshotFiles?.Newest?.Header.Index ?? 0);
 
     public void OnValuesMoved() => _haveValuesMoved = true;
 
@@ -156,7 +161,7 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     /// </summary>
     public void OnInstalled()
     {
-        if (replica.View.State.View.Index is { Sizes.DiskBytes: > 0 } or { HasFiles: true }) OnValuesMoved();
+        if (replica.State.View.Index is { Sizes.DiskBytes: > 0 } or { HasFiles: true }) OnValuesMoved();
     }
 
     /// <summary>Requests a snapshot without the usual pause, because maintenance needs the space of the replaced files.</summary>
@@ -176,7 +181,7 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     {
         (_metadata, _applied) = (metadata, (metadata.Index, metadata.Term));
         (_entriesSince, _bytesSince, _workerTimeSince) = (0, 0, TimeSpan.Zero);
-        (_haveValuesMoved, _capturedBytes, _versionsBefore) = (false, replica.View.State.StoreBytes, replica.Store.Index.VersionsWritten);
+        (_haveValuesMoved, _capturedBytes, _versionsBefore) = (false, replica.State.StoreBytes, store.Index.VersionsWritten);
     }
 
     public void TakeIfDue()
@@ -185,19 +190,19 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
         if (_isCapturing || _applied.Index == 0) return;
         if (HasUnsavedUsers && host.Now >= _usersNotBefore && !WaitsForReplay)
         {
-            (_savedUsers, _usersNotBefore) = (replica.View.State.View.Auth, host.Now + s_pauseForUsers);
+            (_savedUsers, _usersNotBefore) = (replica.State.View.Auth, host.Now + s_pauseForUsers);
             RequireCovering(_applied.Index);
         }
 
-        var isIndexFull = (replica.Store.Files.MemtableFullness >= 1 || IsMemtableTooLarge || HasManyMemtables) && host.Now >= _retryAt;
+        var isIndexFull = (store.Files.MemtableFullness >= 1 || IsMemtableTooLarge || HasManyMemtables) && host.Now >= _retryAt;
         if (!(_isRequested || isIndexFull || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
 
         // The result of a processor (a user's command handler) can span several log entries, and a snapshot must not fall between them.
-        WaitsForCommandBoundary = replica.Store.Outcomes.Parts.IsOpenAt(_applied.Index);
+        WaitsForCommandBoundary = store.Outcomes.Parts.IsOpenAt(_applied.Index);
         if (WaitsForCommandBoundary) return;
-        if (replica.Store.Files.WantsIndexFiles && !TrySealIndex()) return;
+        if (store.Files.WantsIndexFiles && !TrySealIndex()) return;
         ResetCounters(Metadata);
-        if (replica.Snapshots is null && !_isRequested)
+        if (snapshotFiles is null && !_isRequested)
         {
             // A node without a disk keeps no snapshots. It creates one when a follower needs it.
             host.Election.Tell(new SnapshotTaken(_applied.Index));
@@ -205,20 +210,20 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
         }
 
         (_isCapturing, _isRequested) = (true, false);
-        host.Maintenance.Tell(new TakeSnapshot(replica.Store.Files.CaptureOwn(), _metadata));
+        host.Maintenance.Tell(new TakeSnapshot(store.Files.CaptureOwn(), _metadata));
     }
 
     /// <summary>Seals the memtable, so that the snapshot flushes it. Returns false while a command is only partly applied.</summary>
     private bool TrySealIndex()
     {
-        WaitsForCommandBoundary = !replica.Store.Current.IsIndexIdle;
+        WaitsForCommandBoundary = !store.Current.IsIndexIdle;
         if (WaitsForCommandBoundary) return false;
-        var state = replica.View.State;
+        var state = replica.State;
         if (!state.View.Index.HasFiles)
-            replica.StorageLogger.LogInformation("{Node} is moving its {Keys} keys to index files.", replica.Name, state.View.Keys.Live);
-        replica.Store.Files.SealIndex();
-        replica.View.State = replica.Store.Publish(state.AppliedIndex, state.AppliedTerm);
-        replica.Store.NotifyPublished();
+            logger.LogInformation("{Node} is moving its {Keys} keys to index files.", replica.Name, state.View.Keys.Live);
+        store.Files.SealIndex();
+        storageStatus.State = store.Publish(state.AppliedIndex, state.AppliedTerm);
+        store.NotifyPublished();
         return true;
     }
 
@@ -228,8 +233,8 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     /// in-memory log has grown by half the storage quota.
     /// </summary>
     private bool IsDue() =>
-        (_entriesSince >= replica.SnapshotOptions.Entries || _bytesSince >= replica.SnapshotOptions.SizeBytes || WouldFreeDisk
-            || replica.Store.Index.VersionsWritten - _versionsBefore >= Math.Max(MaxChanges, 2L * replica.SnapshotOptions.Entries)
+        (_entriesSince >= snapshotOptions.Entries || _bytesSince >= snapshotOptions.SizeBytes || WouldFreeDisk
+            || store.Index.VersionsWritten - _versionsBefore >= Math.Max(MaxChanges, 2L * snapshotOptions.Entries)
             || (IsWanted && host.Now >= _retryAt) || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
-        && (host.Now >= _notBefore || (replica.Snapshots is null && _bytesSince >= replica.Store.Limits.QuotaBytes / 2));
+        && (host.Now >= _notBefore || (snapshotFiles is null && _bytesSince >= store.Limits.QuotaBytes / 2));
 }

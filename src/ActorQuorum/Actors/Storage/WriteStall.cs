@@ -1,5 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Storage;
@@ -12,7 +13,9 @@ namespace ActorQuorum.Actors.Storage;
 /// An ordinary merge backlog causes no stall, because reads wait for entries to be applied. The leader throttles writers to the speed of a
 /// quorum instead, and the limits here only protect a member that is slower than that quorum.
 /// </remarks>
-internal sealed class WriteStall(ActorHost host, Replica replica, SnapshotTrigger snapshots)
+internal sealed class WriteStall(
+    ActorHost host, ReplicaView replica, MemberHealth health, KeyValueStore store, long maxMemtableBytes, ILogger logger,
+    SnapshotTrigger snapshots)
 {
     private const int MaxLayers = 96;
 
@@ -24,22 +27,22 @@ internal sealed class WriteStall(ActorHost host, Replica replica, SnapshotTrigge
     public bool MustWait => host.Now < _retryAt || IsMemoryFull || HasTooManyLayers || AwaitsSnapshot;
 
     /// <summary>Whether the memtables have reached their limit while a snapshot is still flushing earlier ones.</summary>
-    private bool IsMemoryFull => snapshots.IsCapturing && replica.View.State.View.Index.WaitingBytes >= replica.MaxMemtableBytes;
+    private bool IsMemoryFull => snapshots.IsCapturing && replica.State.View.Index.WaitingBytes >= maxMemtableBytes;
 
     /// <summary>
     /// Whether merges must catch up first. If they are blocked by a full disk, applying continues, because only the deletes and compactions
     /// in the log can free space.
     /// </summary>
     private bool HasTooManyLayers =>
-        replica.View.State.View.Index.Older.All.Length >= MaxLayers && !replica.IsIndexCorrupt
-        && replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is null;
+        replica.State.View.Index.Older.All.Length >= MaxLayers && !replica.IsIndexCorrupt
+        && !replica.IsMaintenanceBlocked;
 
     /// <summary>
     /// Whether this follower has requested a snapshot to replace its corrupt index, and so must not apply entries beyond that snapshot.
     /// </summary>
     private bool AwaitsSnapshot =>
-        replica.View.NeedsFullSnapshot && replica.IsIndexCorrupt && replica.View.Core.Leader != replica.Self
-        && !replica.ReportsCorruptIndex(replica.View.Core.Leader);
+        replica.NeedsFullSnapshot && replica.IsIndexCorrupt && replica.Core.Leader != replica.Self
+        && !health.ReportsCorruptIndex(replica.Core.Leader);
 
     /// <summary>
     /// Called after each run of the apply loop. If a command could not read the index, this pauses applying briefly, and logs the cause
@@ -47,10 +50,10 @@ internal sealed class WriteStall(ActorHost host, Replica replica, SnapshotTrigge
     /// </summary>
     public void OnSliceApplied()
     {
-        if (replica.Store.Current.IndexFailure?.Message is not { } failure) return;
+        if (store.Current.IndexFailure?.Message is not { } failure) return;
         _retryAt = host.Now + s_retryPause;
         if (failure == _loggedFailure) return;
         _loggedFailure = failure;
-        replica.StorageLogger.LogWarning("{Node} cannot apply its next write, and keeps trying. {Cause}", replica.Name, failure);
+        logger.LogWarning("{Node} cannot apply its next write, and keeps trying. {Cause}", replica.Name, failure);
     }
 }

@@ -17,8 +17,8 @@ internal sealed class ValueFileMaintenance
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
 
+    private readonly ReplicaView _view;
     private readonly ActorHost _host;
-    private readonly Replica _replica;
     private readonly MaintenanceDiskQueue _disk;
     private readonly ValueStore _values;
     private readonly ValueReclaimer _reclaimer;
@@ -31,12 +31,16 @@ internal sealed class ValueFileMaintenance
 
     public ValueFileMaintenance(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, ValueStore values)
     {
-        (_host, _replica, _disk, _values) = (host, replica, disk, values);
-        _reclaimer = new(host, replica, disk, taker, values);
-        _scrubber = new(host, replica, disk, values);
-        _repairer = new(host, replica, disk, values);
-        _repairServer = new(host, replica, disk, values);
-        _report = new(host, replica, disk, values.RepairQueue.Lost);
+        _view = replica.View;
+        _host = host;
+        _disk = disk;
+        _values = values;
+        _reclaimer = new(
+            host, replica.View, replica.Options.Log, replica.MaintenanceStatus, replica.Disk, replica.StorageLogger, disk, taker, values);
+        _scrubber = new(host, replica.View, replica.Options.Log, replica.Storage.Checks, disk, values);
+        _repairer = new(host, replica.View, replica.Options, replica.Health, replica.Peers, replica.StorageLogger, disk, values);
+        _repairServer = new(host, replica.View, replica.Options.Limits, replica.Peers, disk, values);
+        _report = new(host, replica.View, replica.Options, replica.Problems, disk, values.RepairQueue.Lost);
         values.WriteBuffer.Drained = () => host.Storage.Tell(ApplyMore.Instance);
         host.IsMaintenanceBusy = IsBusy;
     }
@@ -57,7 +61,7 @@ internal sealed class ValueFileMaintenance
     public void Continue()
     {
         WriteNewValues();
-        if (!_values.Files.IsEmpty || _replica.View.ValueFilesBytes > 0)
+        if (!_values.Files.IsEmpty || _view.ValueFilesBytes > 0)
         {
             _reclaimer.Continue();
             _scrubber.Continue();

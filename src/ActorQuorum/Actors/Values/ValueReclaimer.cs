@@ -1,5 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
@@ -22,7 +23,9 @@ namespace ActorQuorum.Actors.Values;
 /// <item>It deletes the emptied files once no snapshot refers to them.</item>
 /// </list>
 /// </remarks>
-internal sealed class ValueReclaimer(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, ValueStore values)
+internal sealed class ValueReclaimer(
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, MaintenanceStatus maintenanceStatus, DiskSpaceMonitor? diskSpace,
+    ILogger logger, MaintenanceDiskQueue disk, SnapshotTaker taker, ValueStore values)
 {
     /// <summary>Each start of the node leaves a small file. They are merged when there are more than this many.</summary>
     private const int MaxSmallFiles = 16;
@@ -34,7 +37,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(10);
 
-    private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
+    private readonly ByteRateLimiter _rate = new(storageOptions.MaintenanceRateBytes);
     private ValueFileGcPass? _pass;
     private bool _isBusy;
     private TimeSpan _nextCheck;
@@ -53,9 +56,9 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
 
     /// <summary>Whether a long read still uses an SSTable that a merge has replaced, and therefore the old locations of values.</summary>
     private bool HasOldReaders =>
-        values.Files.Indexes.Where(file => file.HasReaders).Except(replica.View.State.View.Index.Older.Files.Select(run => run.File)).Any();
+        values.Files.Indexes.Where(file => file.HasReaders).Except(replica.State.View.Index.Older.Files.Select(run => run.File)).Any();
 
-    public bool IsLowOnSpace => replica.View.DiskSpace != DiskSpace.Enough || replica.Disk is { LacksSpaceForLogCopy: true };
+    public bool IsLowOnSpace => replica.DiskSpace != DiskSpace.Enough || diskSpace is { LacksSpaceForLogCopy: true };
 
     /// <summary>
     /// The pass that is due if the index is in SSTables, or null. <c>IndexReclaimer</c> carries it out during a merge.
@@ -74,8 +77,8 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     /// </summary>
     public long GetMinGarbageBytes(long indexBytes)
     {
-        if (replica.View.DiskSpace != DiskSpace.Enough || replica.Disk is { IsAtLimit: true }) return 0;
-        return indexBytes / (replica.Disk is { IsLowOnSpace: true } ? GarbageDivisorIfLowOnSpace : GarbageDivisor);
+        if (replica.DiskSpace != DiskSpace.Enough || diskSpace is { IsAtLimit: true }) return 0;
+        return indexBytes / (diskSpace is { IsLowOnSpace: true } ? GarbageDivisorIfLowOnSpace : GarbageDivisor);
     }
 
     public void Continue()
@@ -83,7 +86,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
         if (!_isBusy && host.Now >= _nextCheck) CheckFiles();
         if (_isBusy || _pass is not { } pass || !_rate.HasCapacity(host.Now)) return;
         var spentBytes = 0L;
-        Run(() => spentBytes = pass.Advance(() => replica.View.State.View.Index, values.Options.StepBytes), () =>
+        Run(() => spentBytes = pass.Advance(() => replica.State.View.Index, values.Options.StepBytes), () =>
         {
             _rate.Spend(spentBytes);
             if (pass.IsFinished) End(pass);
@@ -94,7 +97,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     {
         _nextCheck = host.Now + s_period;
         List<ValueFile> files = [.. values.Files.All];
-        replica.View.ValueFilesBytes = files.Sum(file => file.SizeBytes);
+        maintenanceStatus.ValueFilesBytes = files.Sum(file => file.SizeBytes);
         var retired = files.FindAll(file => file.State == ValueFileState.Retired);
 
         // Delete no emptied file while a snapshot is being written, because that snapshot may have recorded a value's old location.
@@ -108,7 +111,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
                 SnapshotBytes = SnapshotBytes,
                 EmptiesUpTo = EmptiesUpTo,
             };
-            if (replica.View.State.View.Index.HasFiles) (RequestedPass, _pass) = (_pass, null);
+            if (replica.State.View.Index.HasFiles) (RequestedPass, _pass) = (_pass, null);
         }
     }
 
@@ -126,7 +129,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
         }
         else if (disk.Snapshots.Newest is not { } newest
             || (retired.Exists(file => newest.References?.Files.Contains(file.Number) == true)
-                && !(disk.Snapshots.IsBeingRead(newest) && newest.Header.Index == replica.View.State.AppliedIndex)))
+                && !(disk.Snapshots.IsBeingRead(newest) && newest.Header.Index == replica.State.AppliedIndex)))
         {
             host.Storage.Tell(ValuesMoved.Instance);
         }
@@ -139,7 +142,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     /// </summary>
     private bool IsWorthAPass(List<ValueFile> files)
     {
-        var usedBytes = replica.View.State.View.Keys.Sizes.DiskBytes - values.WriteBuffer.SizeBytes;
+        var usedBytes = replica.State.View.Keys.Sizes.DiskBytes - values.WriteBuffer.SizeBytes;
         var garbageBytes = files.Sum(file => file.SizeBytes) - usedBytes;
         return (garbageBytes >= Math.Max(SmallBytes, IsLowOnSpace ? 0 : usedBytes / 2) && JustifiesIndexRewrite(garbageBytes))
             || HasManySmallFiles(files)
@@ -148,7 +151,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
 
     private bool JustifiesIndexRewrite(long garbageBytes)
     {
-        var index = replica.View.State.View.Index;
+        var index = replica.State.View.Index;
         return index.HasFiles
             ? garbageBytes + IndexDiskUsage.Of(index).GarbageBytes >= GetMinGarbageBytes(index.Older.UsedBytes)
             : garbageBytes >= GetMinGarbageBytes(disk.Snapshots.Newest?.SizeBytes ?? 0);
@@ -169,7 +172,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
         (_pass, _nextCheck) = (null, host.Now);
         _nextPass = host.Now + (pass.RetiredFiles == 0 ? s_pauseAfterFailure : s_period);
         if (pass.RetiredFiles == 0) return;
-        replica.StorageLogger.LogInformation(
+        logger.LogInformation(
             "{Node} is freeing {Freed} bytes of compacted values. It has copied the {Moved} bytes that are still in use, "
             + "and will delete {Files} value files after its next snapshot.",
             replica.Name, Math.Max(0, pass.RetiredBytes - pass.MovedBytes), pass.MovedBytes, pass.RetiredFiles);

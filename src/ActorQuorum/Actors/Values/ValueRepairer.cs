@@ -1,8 +1,10 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Mvcc;
@@ -26,7 +28,9 @@ namespace ActorQuorum.Actors.Values;
 /// instead.</item>
 /// </list>
 /// </remarks>
-internal sealed class ValueRepairer(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values)
+internal sealed class ValueRepairer(
+    ActorHost host, ReplicaView replica, NodeOptions options, MemberHealth health, IPeers peers, ILogger logger, MaintenanceDiskQueue disk,
+    ValueStore values)
 {
     private const int MaxKeyBytes = 16 << 10;
 
@@ -35,7 +39,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     /// <summary>How long after a failed repair the value's file is checked again. A member that has the value may have returned.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
 
-    private readonly CorruptValueLogger _log = new(host, replica, values);
+    private readonly CorruptValueLogger _log = new(host, replica, options, logger, values);
     private readonly Dictionary<StoredValue, Attempt> _attempts = new(StoredValue.Identity);
 
     /// <summary>The files to check again after a failed repair: each file's number, and a corrupt location in it.</summary>
@@ -59,7 +63,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
 
         // Extend the timeout while a message is slowly arriving, because it may be the reply. A retry would discard it and queue a copy
         // behind it.
-        if (_request is { } open && replica.Peers.IsReceivingSlowly) _request = open with { SentAt = host.Now };
+        if (_request is { } open && peers.IsReceivingSlowly) _request = open with { SentAt = host.Now };
         if (_isWriting || values.RepairQueue.Count == 0 || host.Now - _request?.SentAt < s_replyTimeout) return;
         _request = null;
         var attempts = values.RepairQueue.List().ConvertAll(GetAttempt);
@@ -88,8 +92,8 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
 
     private void RequestValues(List<Attempt> attempts)
     {
-        List<MemberId> others = [.. replica.View.Members.Select(member => member.Id).Where(id => id != replica.Self)];
-        var suppliers = others.FindAll(id => replica.GetSupportedLevel(id) is not null);
+        List<MemberId> others = [.. replica.Members.Select(member => member.Id).Where(id => id != replica.Self)];
+        var suppliers = others.FindAll(id => health.GetSupportedLevel(id) is not null);
         if (suppliers.Count == 0 && others.Count > 0) return;
         foreach (var attempt in attempts.Where(attempt => suppliers.TrueForAll(attempt.RejectedBy.Contains))) GiveUp(attempt);
         for (var i = 0; i < suppliers.Count; i++)
@@ -101,7 +105,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
                     .TakeWhile((attempt, at) => (keyBytes += attempt.Version.Key.Length) <= MaxKeyBytes || at == 0)
                     .OrderBy(attempt => attempt.Version.ModRevision),
             ];
-            if (batch.Count == 0 || !replica.Peers.Send(to, new ValueRequest(_requestNumber, [.. batch.Select(attempt => attempt.Wanted)])))
+            if (batch.Count == 0 || !peers.Send(to, new ValueRequest(_requestNumber, [.. batch.Select(attempt => attempt.Wanted)])))
                 continue;
             _request = (to, batch, host.Now);
             return;
@@ -128,7 +132,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
 
     private bool TryWrite(List<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch)
     {
-        var (index, repaired) = (replica.View.State.View.Index, values.Files.Repaired);
+        var (index, repaired) = (replica.State.View.Index, values.Files.Repaired);
 
         // An SSTable is immutable and keeps pointing to the corrupt location, so a table of limited size redirects that location to the
         // repaired copy. When the table is full, mark the oldest SSTable as beyond repair, which makes the node request a full snapshot.
@@ -154,7 +158,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
 
         // A blocked command can often finish without the value by omitting its response. It is stuck only if its writes need the value.
         var isStuck = isBlocking && values.RepairQueue.Lost.BlockedIndex > 0;
-        if (attempt.CompactedBy.IsNone && LostKey.IsInUse(replica.View.State.View, attempt.Version))
+        if (attempt.CompactedBy.IsNone && LostKey.IsInUse(replica.State.View, attempt.Version))
         {
             values.RepairQueue.Lost.Add(attempt.Version);
             _log.Lost(attempt.Version, isStuck);
@@ -170,15 +174,15 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
 
         // The member that compacted the value has already applied the entry that blocks this node, so a snapshot gets this node past that
         // entry.
-        RequestSnapshot(replica.View.State.AppliedIndex + 1, attempt.CompactedBy);
+        RequestSnapshot(replica.State.AppliedIndex + 1, attempt.CompactedBy);
     }
 
     /// <summary>Requests a snapshot. Only a leader sends snapshots, so a leader first transfers its leadership.</summary>
     private void RequestSnapshot(long index, MemberId successor)
     {
-        var leader = replica.View.Core.Leader;
+        var leader = replica.Core.Leader;
         if (leader == replica.Self) host.Election.Tell(new HandOver(successor));
-        else if (!leader.IsNone) replica.Peers.Send(leader, new SnapshotWanted(index));
+        else if (!leader.IsNone) peers.Send(leader, new SnapshotWanted(index));
     }
 
     /// <summary>
@@ -188,7 +192,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     /// </summary>
     private void TransferLeadershipOnce(KeyVersion blocking)
     {
-        var core = replica.View.Core;
+        var core = replica.Core;
         if (core.Leader != replica.Self) return;
         if (!blocking.IsSame(_leadershipTransfer.Version)) _leadershipTransfer = (blocking, core.Term);
         if (_leadershipTransfer.Term == core.Term && MayTryUnblocking()) host.Election.Tell(HandOver.Instance);
@@ -254,7 +258,8 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
 /// <summary>
 /// The server side of value repair: supplies values to members whose copies are corrupt. Each member has at most one request in progress.
 /// </summary>
-internal sealed class ValueRepairServer(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values)
+internal sealed class ValueRepairServer(
+    ActorHost host, ReplicaView replica, LimitOptions limits, IPeers peers, MaintenanceDiskQueue disk, ValueStore values)
 {
     /// <summary>
     /// The size limit of a reply. It is no larger than the window of a snapshot transfer, because heartbeats queue behind a reply.
@@ -274,13 +279,13 @@ internal sealed class ValueRepairServer(ActorHost host, Replica replica, Mainten
     {
         if (!_serving.Add(from)) return;
         List<ValuePiece> pieces = [];
-        var applied = replica.View.State.AppliedIndex;
+        var applied = replica.State.AppliedIndex;
         if (_progress.AppliedIndex != applied) _progress = (applied, host.Now);
-        var isCatchingUp = replica.View.Core.LastIndex > applied && values.Blocking is null && host.Now - _progress.SeenAt < s_maxStall;
+        var isCatchingUp = replica.Core.LastIndex > applied && values.Blocking is null && host.Now - _progress.SeenAt < s_maxStall;
         disk.Run(() => Read(request, isCatchingUp, pieces), () =>
         {
             _serving.Remove(from);
-            if (pieces.Count > 0) replica.Peers.Send(from, new ValueReply(request.Number, [.. pieces]));
+            if (pieces.Count > 0) peers.Send(from, new ValueReply(request.Number, [.. pieces]));
         });
     }
 
@@ -304,7 +309,7 @@ internal sealed class ValueRepairServer(ActorHost host, Replica replica, Mainten
     /// </summary>
     private void Read(ValueRequest request, bool isCatchingUp, List<ValuePiece> pieces)
     {
-        var (view, remainingBytes) = (replica.View.State.View, Math.Min(MaxReplyBytes, replica.Options.Limits.FrameSizeBytes / 2));
+        var (view, remainingBytes) = (replica.State.View, Math.Min(MaxReplyBytes, limits.FrameSizeBytes / 2));
         foreach (var wanted in request.Values.TakeWhile(wanted => remainingBytes > 0 && !(isCatchingUp && wanted.Revision > view.Revision)))
         {
             var piece = Read(view, wanted);
@@ -315,7 +320,8 @@ internal sealed class ValueRepairServer(ActorHost host, Replica replica, Mainten
 }
 
 /// <summary>Keeps <see cref="ProblemKind.LostValues"/> up to date. The problem names no keys, because anyone can read it.</summary>
-internal sealed class LostValueReporter(ActorHost host, Replica replica, MaintenanceDiskQueue disk, LostValues lost)
+internal sealed class LostValueReporter(
+    ActorHost host, ReplicaView replica, NodeOptions options, ProblemRegistry problems, MaintenanceDiskQueue disk, LostValues lost)
 {
     /// <summary>The list is pruned once a second, or less often so that no more values than this are visited in a second.</summary>
     private const double ValuesPerSecond = 20_000;
@@ -325,15 +331,15 @@ internal sealed class LostValueReporter(ActorHost host, Replica replica, Mainten
     private bool _isPruning;
 
     /// <summary>The command that lists this node's lost keys.</summary>
-    public static string GetCommand(Replica replica) =>
-        $"aq give-up --endpoints {replica.Options.Server.AdminAddress ?? replica.View.Status.Self.ClientAddress}";
+    public static string GetCommand(ReplicaView view, ServerOptions server) =>
+        $"aq give-up --endpoints {server.AdminAddress ?? view.Status.Self.ClientAddress}";
 
     public void Continue()
     {
         if (_shown != (lost.Count, lost.BlockedIndex > 0)) Show();
         if (_isPruning || lost.Count == 0 || host.Now < _nextPrune) return;
         (_isPruning, _nextPrune) = (true, host.Now + TimeSpan.FromSeconds(Math.Max(1, lost.Count / ValuesPerSecond)));
-        disk.Run(() => lost.Prune(value => LostKey.IsInUse(replica.View.State.View, value)), () => _isPruning = false);
+        disk.Run(() => lost.Prune(value => LostKey.IsInUse(replica.State.View, value)), () => _isPruning = false);
     }
 
     private void Show()
@@ -341,30 +347,30 @@ internal sealed class LostValueReporter(ActorHost host, Replica replica, Mainten
         var (count, isBlocked) = _shown = (lost.Count, lost.BlockedIndex > 0);
         if (count == 0)
         {
-            replica.View.Problems.Clear(ProblemKind.LostValues);
+            problems.Clear(ProblemKind.LostValues);
             return;
         }
 
-        replica.View.Problems.Set(new(
+        problems.Set(new(
             ProblemKind.LostValues,
             $"{replica.Name} has lost {count} {(count == 1 ? "value" : "values")} on its disk, and no member has supplied a copy. "
             + (isBlocked
                 ? "It has stopped applying writes, because the next write needs a lost value."
                 : "Backups and reads of the affected keys fail."),
             "Start any member that is down. Otherwise restore a backup, "
-            + $"or list the lost keys with `{GetCommand(replica)}` and discard them by adding --all."));
+            + $"or list the lost keys with `{GetCommand(replica, options.Server)}` and discard them by adding --all."));
     }
 }
 
 /// <summary>Logs corrupt, repaired and lost values. Each kind of line appears at most once in ten seconds.</summary>
-internal sealed class CorruptValueLogger(ActorHost host, Replica replica, ValueStore values)
+internal sealed class CorruptValueLogger(ActorHost host, ReplicaView replica, NodeOptions options, ILogger logger, ValueStore values)
 {
     private readonly LogThrottle _throttle = new(host.Time, TimeSpan.FromSeconds(10));
 
     public void Found(KeyVersion version)
     {
         if (!_throttle.Allows(nameof(Found))) return;
-        replica.StorageLogger.LogWarning(
+        logger.LogWarning(
             "{Node} has a corrupt value in {Place}: key {Key}, revision {Revision}. "
             + "It is requesting an intact copy from the other members. Check the disk.",
             replica.Name, values.Files.Describe(version.Reference!.Value.Location), Describe(version), version.ModRevision);
@@ -373,7 +379,7 @@ internal sealed class CorruptValueLogger(ActorHost host, Replica replica, ValueS
     public void Repaired()
     {
         if (values.RepairQueue.Count > 0 || !_throttle.Allows(nameof(Repaired))) return;
-        replica.StorageLogger.LogInformation(
+        logger.LogInformation(
             "{Node} has repaired {Count} corrupt values so far.", replica.Name, values.RepairQueue.Totals.Repaired);
     }
 
@@ -383,10 +389,11 @@ internal sealed class CorruptValueLogger(ActorHost host, Replica replica, ValueS
             ? "The next write needs this value, so the node has stopped applying writes."
             : "Backups and reads of this value fail.";
         if (!_throttle.Allows(effect)) return;
-        replica.StorageLogger.LogError(
+        logger.LogError(
             "No member has supplied an intact copy of the corrupt value of key {Key}, revision {Revision}, to {Node}. "
             + "{Effect} Start any member that is down. Otherwise restore a backup, or discard the value: {Command} {Name}",
-            Describe(version), version.ModRevision, replica.Name, effect, LostValueReporter.GetCommand(replica), Describe(version));
+            Describe(version), version.ModRevision, replica.Name, effect, LostValueReporter.GetCommand(replica, options.Server),
+            Describe(version));
     }
 
     private static string Describe(KeyVersion version) => LostKey.GetName(version.Key);

@@ -1,5 +1,7 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Configuration;
 using ActorQuorum.Core;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
@@ -18,19 +20,20 @@ namespace ActorQuorum.Actors.Values;
 /// A full scan runs once per <c>storage.check-interval</c>, and resumes at the same key after a restart. A file in which corruption was
 /// found is scanned right away.
 /// </remarks>
-internal sealed class ValueScrubber(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values)
+internal sealed class ValueScrubber(
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, CheckTimes checkTimes, MaintenanceDiskQueue disk, ValueStore values)
 {
     /// <summary>A read counts as at least one page, because that is what it costs the disk.</summary>
     private const int MinReadBytes = 4 << 10;
 
     private static readonly TimeSpan s_suspectPause = TimeSpan.FromSeconds(1);
 
-    private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
+    private readonly ByteRateLimiter _rate = new(storageOptions.MaintenanceRateBytes);
     private ValueScan? _fullScan;
 
     /// <summary>The scan of only those files that are suspected of corruption. It goes before the full scan.</summary>
     private (ValueScan Scan, HashSet<int> Files)? _suspects;
-    private TimeSpan _lastCheck = host.Now - replica.Storage.Checks.GetValuesAge(host.Time.GetUtcNow());
+    private TimeSpan _lastCheck = host.Now - checkTimes.GetValuesAge(host.Time.GetUtcNow());
     private TimeSpan _nextSuspects;
     private bool _isBusy;
     private bool _hasFoundCorruption;
@@ -43,7 +46,7 @@ internal sealed class ValueScrubber(ActorHost host, Replica replica, Maintenance
             _suspects = (new(), files);
             _hasFoundCorruption = false;
         }
-        if (now - _lastCheck >= replica.Options.Log.CheckInterval) _fullScan ??= new() { NextKey = replica.Storage.Checks.NextKey };
+        if (now - _lastCheck >= storageOptions.CheckInterval) _fullScan ??= new() { NextKey = checkTimes.NextKey };
 
         // Pause while many values await repair. The repair queue is bounded, and must keep space for corruption that reads find, because
         // clients wait for those repairs.
@@ -59,7 +62,7 @@ internal sealed class ValueScrubber(ActorHost host, Replica replica, Maintenance
         try
         {
             return scan.Advance(
-                replica.View.State.View.Index, MaintenanceDiskQueue.PieceBytes, (version, value) => Check(version, value, onlyFiles));
+                replica.State.View.Index, MaintenanceDiskQueue.PieceBytes, (version, value) => Check(version, value, onlyFiles));
         }
         catch (ValueUnavailableException)
         {
@@ -77,7 +80,7 @@ internal sealed class ValueScrubber(ActorHost host, Replica replica, Maintenance
 
         // Report a corrupt value only if it is still in use. That needs a check only for an index on disk, whose SSTables keep compacted
         // versions until they are merged.
-        var view = replica.View.State.View;
+        var view = replica.State.View;
         if (problem == ValueProblem.Corrupt && (!view.Index.HasFiles || LostKey.IsInUse(view, version)))
         {
             _hasFoundCorruption = true;
@@ -92,12 +95,12 @@ internal sealed class ValueScrubber(ActorHost host, Replica replica, Maintenance
     {
         _isBusy = false;
         _rate.Spend(spentBytes);
-        if (scan == _fullScan) replica.Storage.Checks.OnValuesCheckedBelow(scan.NextKey);
+        if (scan == _fullScan) checkTimes.OnValuesCheckedBelow(scan.NextKey);
         if (!scan.IsFinished) return;
         if (scan == _fullScan)
         {
             (_fullScan, _lastCheck) = (null, host.Now);
-            replica.Storage.Checks.OnValuesChecked(host.Time.GetUtcNow());
+            checkTimes.OnValuesChecked(host.Time.GetUtcNow());
             return;
         }
 

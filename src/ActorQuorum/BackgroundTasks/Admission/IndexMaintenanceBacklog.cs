@@ -1,3 +1,5 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm.Merges;
@@ -36,19 +38,20 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
     public double Size => ExcessLayers + (LayersPerMemtable * ExcessMemtables);
 
     /// <summary>Measures the backlog of a member's index, and derives its rate limits in bytes per second.</summary>
-    public static IndexMaintenanceBacklog Of(Replica replica)
+    public static IndexMaintenanceBacklog Of(
+        ReplicaView replica, DiskSpaceMonitor? diskSpace, StorageOptions storage, long maxMemtableBytes)
     {
-        var index = replica.View.State.View.Index;
-        if (!index.HasFiles || replica.Store.Values is not { Options: var options }) return s_none;
+        var index = replica.State.View.Index;
+        if (!index.HasFiles || replica.Values is not { Options: var options }) return s_none;
 
         // Older holds the layers below the active memtable, and WaitingBytes is the size of the memtables queued behind the next flush.
         var layers = Math.Max(0, index.Older.All.Length - MergePlanner.GetLayerLimit(index.Older, options));
         var memtables = Math.Max(0, ((double)index.WaitingBytes / options.IndexMemoryBytes) - 1);
-        var bytesLeftForDeletes = replica.Disk?.BytesAvailableForDeletes;
+        var bytesLeftForDeletes = diskSpace?.BytesAvailableForDeletes;
         if (layers == 0 && memtables == 0 && bytesLeftForDeletes is null) return s_none;
 
         var backlog = new IndexMaintenanceBacklog(layers, memtables, WriteRateLimits.Unlimited);
-        var rate = replica.Options.Log.MaintenanceRateBytes;
+        var rate = storage.MaintenanceRateBytes;
         var writeRate = backlog.Size > 0 ? Math.Max(1, (long)(rate / Math.Pow(2, backlog.Size))) : long.MaxValue;
 
         // Deletes are throttled only when maintenance is far behind or the disk is nearly full. They are not free: their tombstones use
@@ -58,7 +61,7 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
         if (bytesLeftForDeletes is { } bytesLeft) deleteRate = Math.Min(deleteRate, Math.Max(1, bytesLeft / SecondsToFillDisk));
 
         // The memtables are full and cannot be flushed, so a delete rate of zero stops further tombstones.
-        var isStuck = index.WaitingBytes >= replica.MaxMemtableBytes && replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+        var isStuck = index.WaitingBytes >= maxMemtableBytes && replica.IsMaintenanceBlocked;
         return backlog with { RateLimits = new(writeRate, isStuck ? 0 : deleteRate) };
     }
 }

@@ -1,4 +1,7 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
@@ -23,7 +26,10 @@ namespace ActorQuorum.BackgroundTasks.Admission;
 /// </list>
 /// See docs/internals/storage.md, "Write backpressure".
 /// </remarks>
-internal sealed class WriteAdmission : IBackgroundTask
+internal sealed class WriteAdmission(
+    BackgroundTaskContext context, NodeOptions options, MemberHealth health, ServiceStatus serviceStatus, ValueStore? valueStore,
+    DiskSpaceMonitor? diskSpace, IPeers peers, long maxMemtableBytes, ProblemRegistry problems,
+    NodeMetrics metrics) : IBackgroundTask, IAdmissionCheck
 {
     private const long MinLockRateBytes = 64 << 10;
 
@@ -54,49 +60,36 @@ internal sealed class WriteAdmission : IBackgroundTask
         QuorumError.NoSpace,
         "a disk has no free space to record earlier deletes; free some space on it, and see `aq doctor`", CanWait: false);
 
-    private readonly BackgroundTaskContext _context;
-    private readonly Replica _replica;
-    private readonly WriteRateLimiter _writes;
-    private readonly WriteRateLimiter _locks;
-    private readonly WriteRateLimiter _deletes;
-    private readonly WriteRateLimiter _expiries;
+    private readonly WriteRateLimiter _writes = CreateLimiter(options, s_maxWritePause);
+    private readonly WriteRateLimiter _locks = CreateLimiter(options, s_maxDeletePause);
+    private readonly WriteRateLimiter _deletes = CreateLimiter(options, s_maxDeletePause);
+    private readonly WriteRateLimiter _expiries = CreateLimiter(options, s_maxDeletePause);
     private readonly Dictionary<MemberId, (WriteRateLimits RateLimits, TimeSpan At)> _reports = [];
     private WriteRateLimits _followerLimits = WriteRateLimits.Unlimited;
     private WriteRateLimits _lastReportedLimits = WriteRateLimits.Unlimited;
     private (PublishedState? State, IndexMaintenanceBacklog Backlog) _cachedBacklog;
     private TimeSpan? _behindSince;
     private TimeSpan _lastBehindAt;
+    private bool _isBacklogReported;
 
     /// <summary>The estimated tombstone bytes of the lease expiry command that <c>LeaseManager</c> is building.</summary>
     private long _expiryBytes;
 
-    public WriteAdmission(BackgroundTaskContext context)
-    {
-        _context = context;
-        _replica = context.Replica;
-        var burst = 2 * _replica.Options.Election.Heartbeat;
-        var maxWaiting = Math.Max(1, _replica.Options.Limits.PendingRequests / 4);
-        _writes = new(burst, maxWaiting, s_maxWritePause);
-        _locks = new(burst, maxWaiting, s_maxDeletePause);
-        _deletes = new(burst, maxWaiting, s_maxDeletePause);
-        _expiries = new(burst, maxWaiting, s_maxDeletePause);
-    }
-
     /// <summary>Whether the leader may expire more leases now.</summary>
-    public bool AllowsExpiry => RateLimits.DeleteBytes == long.MaxValue || _expiries.IsFree(_context.Now);
+    public bool AllowsExpiry => RateLimits.DeleteBytes == long.MaxValue || _expiries.IsFree(context.Now);
 
     /// <summary>
     /// The size above which a delete is recorded as one range tombstone instead of a tombstone for each key, so that it needs almost no
     /// space.
     /// </summary>
-    private long RangeTombstoneThresholdBytes => _replica.Store.Values?.Options.RangeTombstoneThresholdBytes ?? long.MaxValue;
+    private long RangeTombstoneThresholdBytes => valueStore?.Options.RangeTombstoneThresholdBytes ?? long.MaxValue;
 
     private IndexMaintenanceBacklog OwnBacklog
     {
         get
         {
-            if (!ReferenceEquals(_cachedBacklog.State, _context.State))
-                _cachedBacklog = (_context.State, IndexMaintenanceBacklog.Of(_replica));
+            if (!ReferenceEquals(_cachedBacklog.State, context.State))
+                _cachedBacklog = (context.State, IndexMaintenanceBacklog.Of(context.Replica, diskSpace, options.Log, maxMemtableBytes));
             return _cachedBacklog.Backlog;
         }
     }
@@ -108,7 +101,7 @@ internal sealed class WriteAdmission : IBackgroundTask
     {
         // Recompute the backlog, because it also depends on free disk space, which changes independently of the published state.
         _cachedBacklog = default;
-        foreach (var limiter in (ReadOnlySpan<WriteRateLimiter>)[_writes, _locks, _deletes]) limiter.RemoveExpired(_context.Now);
+        foreach (var limiter in (ReadOnlySpan<WriteRateLimiter>)[_writes, _locks, _deletes]) limiter.RemoveExpired(context.Now);
         if (_reports.Count > 0 || _followerLimits != WriteRateLimits.Unlimited) UpdateFollowerLimits();
         ReportToLeader(OwnBacklog.RateLimits);
         UpdateBacklogProblem(OwnBacklog);
@@ -117,28 +110,28 @@ internal sealed class WriteAdmission : IBackgroundTask
     public void Handle(object message)
     {
         if (message is not FromPeer(var from, WriteRateLimits limits)) return;
-        _reports[from] = (limits, _context.Now);
+        _reports[from] = (limits, context.Now);
         UpdateFollowerLimits();
     }
 
     /// <summary>Returns null to admit the request, or the decision to delay or reject it.</summary>
     public Hold? Admit(Request request)
     {
-        if (request.Kind != RequestKind.Command || !_context.IsLeading) return null;
+        if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         var limits = RateLimits;
         if (limits == WriteRateLimits.Unlimited || !Command.TryDecode(request.Payload, out var kind, out var message)) return null;
         var admitAt = _writes.FindAdmissionTime(request) ?? _locks.FindAdmissionTime(request) ?? _deletes.FindAdmissionTime(request);
 
         // The request was scheduled on an earlier attempt, so admit it once its time has come.
-        if (admitAt is not null) return admitAt > _context.Now ? s_wait : null;
+        if (admitAt is not null) return admitAt > context.Now ? s_wait : null;
 
-        var index = _context.State.View.Keys;
+        var index = context.State.View.Keys;
         switch (WriteClassifier.Classify(kind, message, index.Leases))
         {
             case WriteClass.Write when limits.WriteBytes < long.MaxValue:
                 // A request that combines several clients' puts gets no admission time of its own. When it is delayed, the router splits
                 // it, and each put then comes back here to be scheduled.
-                if (request is { ReplyTo: BatchReply, MayBeApplied: false } && !_writes.IsFree(_context.Now)) return s_wait;
+                if (request is { ReplyTo: BatchReply, MayBeApplied: false } && !_writes.IsFree(context.Now)) return s_wait;
                 return Throttle(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), limits.WriteBytes);
             case WriteClass.Lock when limits.WriteBytes < long.MaxValue:
                 return Throttle(_locks, request, LockOverheadBytes + message.Length, Math.Max(MinLockRateBytes, limits.WriteBytes));
@@ -155,7 +148,7 @@ internal sealed class WriteAdmission : IBackgroundTask
     /// </summary>
     public bool AddToExpiry(long lease)
     {
-        var index = _context.State.View.Keys;
+        var index = context.State.View.Keys;
         _expiryBytes += WriteClassifier.EstimateTombstoneBytes(index.Leases.Find(lease)?.KeyCount ?? 0, index);
         return _expiryBytes >= RangeTombstoneThresholdBytes;
     }
@@ -164,9 +157,12 @@ internal sealed class WriteAdmission : IBackgroundTask
     public void EndExpiry()
     {
         var rate = RateLimits.DeleteBytes;
-        if (rate < long.MaxValue) _expiries.Spend(Math.Min(_expiryBytes, RangeTombstoneThresholdBytes), Math.Max(1, rate), _context.Now);
+        if (rate < long.MaxValue) _expiries.Spend(Math.Min(_expiryBytes, RangeTombstoneThresholdBytes), Math.Max(1, rate), context.Now);
         _expiryBytes = 0;
     }
+
+    private static WriteRateLimiter CreateLimiter(NodeOptions options, TimeSpan maxPause) =>
+        new(2 * options.Election.Heartbeat, Math.Max(1, options.Limits.PendingRequests / 4), maxPause);
 
     private Hold? AdmitDelete(Request request, DeleteCost cost, long bytesPerSecond)
     {
@@ -180,9 +176,9 @@ internal sealed class WriteAdmission : IBackgroundTask
 
     private Hold? Throttle(WriteRateLimiter limiter, Request request, long costBytes, long bytesPerSecond)
     {
-        var admitAt = limiter.ScheduleAdmission(request, costBytes, bytesPerSecond, _context.Now);
-        if (admitAt <= _context.Now) return null;
-        _replica.Metrics.ThrottledWrites++;
+        var admitAt = limiter.ScheduleAdmission(request, costBytes, bytesPerSecond, context.Now);
+        if (admitAt <= context.Now) return null;
+        metrics.ThrottledWrites++;
         return admitAt is null ? s_rejection : s_wait;
     }
 
@@ -192,12 +188,12 @@ internal sealed class WriteAdmission : IBackgroundTask
     /// </summary>
     private void UpdateFollowerLimits()
     {
-        var lifetime = _replica.Options.Election.Timeout;
-        foreach (var (member, _) in _reports.Where(report => _context.Now - report.Value.At > lifetime).ToList()) _reports.Remove(member);
-        var voters = _context.Membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToList();
+        var lifetime = options.Election.Timeout;
+        foreach (var (member, _) in _reports.Where(report => context.Now - report.Value.At > lifetime).ToList()) _reports.Remove(member);
+        var voters = context.Membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToList();
 
         // The supported level is null for a member that is not connected.
-        var followerLimits = voters.Where(id => id != _replica.Self && _replica.GetSupportedLevel(id) is not null)
+        var followerLimits = voters.Where(id => id != context.Self && health.GetSupportedLevel(id) is not null)
             .Select(id => _reports.TryGetValue(id, out var report) ? report.RateLimits : WriteRateLimits.Unlimited)
             .OrderByDescending(limits => (limits.WriteBytes, limits.DeleteBytes));
         var slowest = followerLimits.Take(voters.Count / 2).Aggregate(WriteRateLimits.Unlimited, (all, limits) => all.Min(limits));
@@ -208,10 +204,10 @@ internal sealed class WriteAdmission : IBackgroundTask
 
     private void ReportToLeader(WriteRateLimits limits)
     {
-        var leader = _context.Core.Leader;
+        var leader = context.Core.Leader;
         var needsReport = limits != WriteRateLimits.Unlimited || _lastReportedLimits != WriteRateLimits.Unlimited;
-        if (!needsReport || leader.IsNone || leader == _replica.Self) return;
-        if (_replica.GetSupportedLevel(leader) is not null && _replica.Peers.Send(leader, limits)) _lastReportedLimits = limits;
+        if (!needsReport || leader.IsNone || leader == context.Self) return;
+        if (health.GetSupportedLevel(leader) is not null && peers.Send(leader, limits)) _lastReportedLimits = limits;
     }
 
     /// <summary>
@@ -220,23 +216,24 @@ internal sealed class WriteAdmission : IBackgroundTask
     /// </summary>
     private void UpdateBacklogProblem(IndexMaintenanceBacklog backlog)
     {
-        var now = _context.Now;
-        _replica.View.IndexBacklog = backlog.Size;
-        var isShown = _replica.View.Problems.Find(ProblemKind.IndexBacklog) is not null;
+        var now = context.Now;
+        serviceStatus.IndexBacklog = backlog.Size;
         if (backlog.Size == 0)
         {
             if (_behindSince is null || now - _lastBehindAt < 3 * s_problemDelay) return;
             _behindSince = null;
-            _replica.View.Problems.Clear(ProblemKind.IndexBacklog);
+            _isBacklogReported = false;
+            problems.Clear(ProblemKind.IndexBacklog);
             return;
         }
 
         _lastBehindAt = now;
         _behindSince ??= now;
-        if (isShown || now - _behindSince < s_problemDelay) return;
+        if (_isBacklogReported || now - _behindSince < s_problemDelay) return;
         var work = backlog.ExcessLayers > 0 ? "merges its index files" : "writes its recent changes to index files";
-        var description = $"{_replica.Name} {work} more slowly than clients write. "
+        var description = $"{context.Name} {work} more slowly than clients write. "
             + "The leader throttles writes (backpressure) unless a majority of the members keeps up.";
-        _replica.View.Problems.Set(new(ProblemKind.IndexBacklog, description, Remedy));
+        _isBacklogReported = true;
+        problems.Set(new(ProblemKind.IndexBacklog, description, Remedy));
     }
 }

@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
@@ -30,7 +33,9 @@ internal sealed record RepairMember(MemberId Member, long CheckNumber);
 /// <item>While an alarm is active, checks run more often, and clear the alarms of voters that agree again.</item>
 /// </list>
 /// </remarks>
-internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepair repair) : IBackgroundTask
+internal sealed class CorruptionChecker(
+    BackgroundTaskContext context, NodeOptions options, ImmutableArray<string> processorNames, CheckTimes checkTimes, IPeers peers,
+    ILogger logger, StateRepair repair) : IBackgroundTask
 {
     /// <summary>The check interval is divided by this factor while a CORRUPT alarm is active.</summary>
     private const int AlarmSpeedupFactor = 10;
@@ -40,7 +45,6 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// </summary>
     private const int ChecksPerTermBits = 20;
 
-    private readonly Replica _replica = context.Replica;
     private readonly ClusterAlarm _alarm = new(context, AlarmType.Corrupt);
     private readonly Queue<(MemberId Member, bool IsActive)> _alarmChanges = new();
     private CorruptionCheck? _check;
@@ -55,7 +59,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// Whether this node started with an empty log or was repaired, and has not been hashed since. An alarm that names the node then refers
     /// to its former state.
     /// </summary>
-    private bool _isStateNew = context.Replica.Storage.RecoveredIndex == 0;
+    private bool _isStateNew = context.Replica.RecoveredIndex == 0;
 
     /// <summary>When a new leader runs its first check if it has inherited an active alarm. Null once it has begun a check.</summary>
     private TimeSpan? _firstCheckAt;
@@ -67,13 +71,13 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// processors (user-defined command handlers) itself, so members with different handlers may have stored different values. The check is
     /// needed only if this node's log held such commands at startup (<c>LastProcessIndex</c>).
     /// </summary>
-    private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !_replica.Store.Processors.IsEmpty && context.IsCaughtUp
-        && context.State.View.Level >= FeatureLevel.Outcomes && _replica.Storage.LastProcessIndex > 0;
+    private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !processorNames.IsEmpty && context.IsCaughtUp
+        && context.State.View.Level >= FeatureLevel.Outcomes && context.Replica.LastProcessIndex > 0;
 
     public void Tick()
     {
         TrackOwnAlarm();
-        if (!context.IsLeading || _replica.Options.Log.CheckInterval is not { } interval) return;
+        if (!context.IsLeading || options.Log.CheckInterval is not { } interval) return;
         if (_alarm.IsReady && _alarmChanges.TryDequeue(out var change)) _alarm.Change(change.Member, change.IsActive);
         if (_check is { } check)
         {
@@ -97,7 +101,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
             case Elected:
                 (_check, _lastCheck, _lastCheckFoundMismatch) = (null, context.Now - GetAgeAtElection(), false);
                 _alarmChanges.Clear();
-                _firstCheckAt = context.Now + _replica.Options.Election.Timeout;
+                _firstCheckAt = context.Now + options.Election.Timeout;
                 break;
 
             // A leader ignores requests for its hash. They can come only from a former leader, and would replace the hashing for this
@@ -119,7 +123,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// </summary>
     private void TrackOwnAlarm()
     {
-        var hasAlarm = context.State.View.Alarms.Raised.Contains(new(AlarmType.Corrupt, _replica.Self.Value));
+        var hasAlarm = context.State.View.Alarms.Raised.Contains(new(AlarmType.Corrupt, context.Self.Value));
         if (hasAlarm == _hasOwnAlarm) return;
         _hasOwnAlarm = hasAlarm;
         repair.SetHashMismatch(hasAlarm && !_isStateNew);
@@ -132,9 +136,9 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// </summary>
     private TimeSpan GetAgeAtElection()
     {
-        var age = _replica.Storage.Checks.GetStateAge(context.Clock.GetUtcNow());
-        var interval = _replica.Options.Log.CheckInterval ?? TimeSpan.Zero;
-        return TimeSpan.FromTicks(Math.Clamp((interval - _replica.Options.Election.Timeout).Ticks, 0, age.Ticks));
+        var age = checkTimes.GetStateAge(context.Clock.GetUtcNow());
+        var interval = options.Log.CheckInterval ?? TimeSpan.Zero;
+        return TimeSpan.FromTicks(Math.Clamp((interval - options.Election.Timeout).Ticks, 0, age.Ticks));
     }
 
     private void Begin(TimeSpan interval)
@@ -152,11 +156,11 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
             DeduplicationCheckpointIndex = state.View.Writes.CheckpointIndex, JournalsCompacted = state.View.Watermark.Journals,
             Level = state.View.Level,
         };
-        _check = new(number, _replica.Self, voters, context.Now, interval / 2);
-        Hash(_replica.Self, request);
+        _check = new(number, context.Self, voters, context.Now, interval / 2);
+        Hash(context.Self, request);
         foreach (var voter in voters)
-            if (voter != _replica.Self)
-                _replica.Peers.Send(voter, request);
+            if (voter != context.Self)
+                peers.Send(voter, request);
     }
 
     /// <summary>Hashes the state once it has reached the requested index, unless a newer request has arrived by then.</summary>
@@ -174,7 +178,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
             if (request.Revision >= request.Compacted && view.Revision >= request.Revision && view.Compacted == request.Compacted
                 && view.Watermark.Journals == request.JournalsCompacted && view.Level == request.Level
                 && view.Auth.Version == request.AuthVersion && view.Writes.CheckpointIndex == request.DeduplicationCheckpointIndex
-                && _replica.View.Core.CanVote)
+                && context.Replica.Core.CanVote)
                 context.Tell(new HashState(view, request, from));
             else
                 OnHashed(new(from, request.Number, null));
@@ -185,9 +189,9 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     {
         _lastHashedCheckNumber = hashed.Number;
         if (hashed.Hash is not null) _isStateNew = false;
-        if (hashed.Hash is not null) _replica.Storage.Checks.OnStateChecked(context.Clock.GetUtcNow());
-        if (hashed.Requester == _replica.Self) OnReply(_replica.Self, new(hashed.Number, hashed.Hash));
-        else _replica.Peers.Send(hashed.Requester, new DigestReply(hashed.Number, hashed.Hash));
+        if (hashed.Hash is not null) checkTimes.OnStateChecked(context.Clock.GetUtcNow());
+        if (hashed.Requester == context.Self) OnReply(context.Self, new(hashed.Number, hashed.Hash));
+        else peers.Send(hashed.Requester, new DigestReply(hashed.Number, hashed.Hash));
     }
 
     private void OnReply(MemberId from, DigestReply reply)
@@ -207,7 +211,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
                 _alarmChanges.Enqueue((member, false));
         if (result.IsDisputed)
         {
-            _replica.StorageLogger.LogCritical(
+            logger.LogCritical(
                 "Alarm CORRUPT: the keys of the members differ, and no majority agrees. The cluster rejects reads and puts. "
                 + "Save a backup from each member, and restore the best one (docs/operate/corruption.md)");
             Raise(MemberId.None);
@@ -215,18 +219,18 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
 
         foreach (var member in result.Corrupt)
         {
-            _replica.StorageLogger.LogError(
+            logger.LogError(
                 "Alarm CORRUPT: the keys of {Member} differ from those of the majority. The member will repair its state from a snapshot. "
                 + "Check its memory and disk",
-                _replica.NameOf(member));
+                context.NameOf(member));
             Raise(member);
         }
 
-        if (result.Corrupt.Contains(_replica.Self))
+        if (result.Corrupt.Contains(context.Self))
         {
             // The leader itself is corrupt. Marking it as diverged makes it transfer its leadership, so that it does not spread its state.
             // Do that only once its CORRUPT alarm is stored, because the alarm makes the next leader repeat the check soon.
-            if (_alarm.Members.Contains(_replica.Self)) repair.SetHashMismatch(true);
+            if (_alarm.Members.Contains(context.Self)) repair.SetHashMismatch(true);
             return;
         }
 

@@ -8,7 +8,7 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// no majority agrees on the data or because a client activated the alarm. The corruption of a single member is reported by that member's
 /// <see cref="StateRepair"/>.
 /// </summary>
-internal sealed class CorruptionProblem(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class CorruptionProblem(BackgroundTaskContext context, ProblemRegistry problems) : IBackgroundTask
 {
     private static readonly NodeProblem s_activatedByClient = new(
         ProblemKind.Corrupt, "A client has activated the CORRUPT alarm, so reads and writes are rejected.",
@@ -21,7 +21,6 @@ internal sealed class CorruptionProblem(BackgroundTaskContext context) : IBackgr
     public void Tick()
     {
         var alarms = context.State.View.Alarms;
-        var problems = context.Replica.View.Problems;
 
         // Member ID 0 stands for the whole cluster. Raised holds the leader's alarms, and Activated holds those of clients.
         if (alarms.Raised.Contains(new(AlarmType.Corrupt, 0))) problems.Set(s_noMajority);

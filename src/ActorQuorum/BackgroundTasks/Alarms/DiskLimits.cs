@@ -1,6 +1,8 @@
 using ActorQuorum.BackgroundTasks.Members;
+using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
@@ -26,7 +28,9 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// </list>
 /// See docs/reference/capacity.md, "Disk space".
 /// </remarks>
-internal sealed class DiskLimits(BackgroundTaskContext context)
+internal sealed class DiskLimits(
+    BackgroundTaskContext context, StorageOptions storageOptions, MemberHealth health, DiskSpaceMonitor? diskSpace, IPeers peers,
+    ProblemRegistry problems)
 {
     private const int WarningPercent = 80;
 
@@ -38,7 +42,6 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         "overloaded: a disk is nearly full, so the leader applies earlier writes first; retry, or send fewer at a time",
         CanWait: true);
 
-    private readonly Replica _replica = context.Replica;
     private readonly Dictionary<MemberId, Report> _reports = [];
     private readonly Dictionary<MemberId, TimeSpan> _nextReports = [];
     private (MemberId Member, long Bytes, bool IsDown) _smallestPeerLimit = (MemberId.None, long.MaxValue, false);
@@ -61,9 +64,9 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     public long LimitBytes => Math.Min(OwnEffectiveLimitBytes, _smallestPeerLimit.Bytes);
 
     /// <summary>The member whose disk sets <see cref="LimitBytes"/>.</summary>
-    public MemberId LimitingMember => OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes ? _replica.Self : _smallestPeerLimit.Member;
+    public MemberId LimitingMember => OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes ? context.Self : _smallestPeerLimit.Member;
 
-    public MemberQuotas Quotas { get; } = new(context);
+    public MemberQuotas Quotas { get; } = new(context, storageOptions, diskSpace);
 
     /// <summary>Whether the store has reached both the cluster's limit and the current limit of this node's disk.</summary>
     public bool IsOwnReached => FootprintBytes >= OwnLimitBytes && IsReached;
@@ -76,9 +79,9 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     /// </summary>
     public long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
 
-    private long OwnLimitBytes => _replica.Disk?.LimitBytes ?? long.MaxValue;
+    private long OwnLimitBytes => diskSpace?.LimitBytes ?? long.MaxValue;
 
-    private long WholeDiskBytes => _replica.Disk?.WholeDiskLimitBytes ?? long.MaxValue;
+    private long WholeDiskBytes => diskSpace?.WholeDiskLimitBytes ?? long.MaxValue;
 
     /// <summary>The limit that this node's disk sets for the cluster.</summary>
     private long OwnEffectiveLimitBytes => _isQuorumBottleneck ? OwnLimitBytes : WholeDiskBytes;
@@ -89,7 +92,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     /// </summary>
     public Hold? HoldForMeasurement(int commandBytes)
     {
-        if (_replica.Disk?.IsOutdated(commandBytes) != true) return null;
+        if (diskSpace?.IsOutdated(commandBytes) != true) return null;
         context.Tell(new MeasureSpace());
         return s_wait;
     }
@@ -106,11 +109,11 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
 
         // Also stay within the free space of this node's own disk, which must keep half of storage.reserve. Halve the rest, because a
         // command is written twice: to the log and to the store.
-        if (_replica.Disk is { FreeBytes: { } freeBytes })
-            availableBytes = Math.Min(availableBytes, (freeBytes - (_replica.Options.Log.ReserveBytes / 2)) / 2);
+        if (diskSpace is { FreeBytes: { } freeBytes })
+            availableBytes = Math.Min(availableBytes, (freeBytes - (storageOptions.ReserveBytes / 2)) / 2);
         if (pendingBytes > 0 && pendingBytes + command.Length > availableBytes && RequestCost.NeedsSpace(command)) return s_wait;
         _newerReservation =
-            (_newerReservation.Bytes + command.Length, Math.Max(_newerReservation.LastIndex, _replica.View.Core.LastIndex) + 1);
+            (_newerReservation.Bytes + command.Length, Math.Max(_newerReservation.LastIndex, context.Replica.Core.LastIndex) + 1);
         return null;
     }
 
@@ -120,7 +123,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     /// </summary>
     public void ReleaseUnusedReservations()
     {
-        if (context.State.AppliedIndex >= _replica.View.Core.LastIndex) (_olderReservation, _newerReservation) = (default, default);
+        if (context.State.AppliedIndex >= context.Replica.Core.LastIndex) (_olderReservation, _newerReservation) = (default, default);
     }
 
     /// <summary>
@@ -142,7 +145,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     {
         RemoveStaleReports();
         RecomputeLimit();
-        if (_replica.Disk is { } disk) UpdateProblem(disk);
+        if (diskSpace is { } disk) UpdateProblem(disk);
         if (Quotas.CreateReport(OwnLimitBytes) is not { } report) return;
         if (OwnLimitBytes < long.MaxValue && context.Now >= _nextMeasurement)
         {
@@ -158,8 +161,8 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         };
         foreach (var member in context.MemberIds)
         {
-            var isDue = member != _replica.Self && context.Now >= _nextReports.GetValueOrDefault(member);
-            if (isDue && _replica.GetSupportedLevel(member) is not null && _replica.Peers.Send(member, report))
+            var isDue = member != context.Self && context.Now >= _nextReports.GetValueOrDefault(member);
+            if (isDue && health.GetSupportedLevel(member) is not null && peers.Send(member, report))
                 _nextReports[member] = context.Now + s_reportPeriod;
         }
     }
@@ -167,9 +170,9 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     public string DescribeReached()
     {
         var (member, bytes, isDown) = OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes
-            ? (_replica.Self, OwnEffectiveLimitBytes, false)
+            ? (context.Self, OwnEffectiveLimitBytes, false)
             : _smallestPeerLimit;
-        return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {_replica.NameOf(member)} can hold only {bytes}; "
+        return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {context.NameOf(member)} can hold only {bytes}; "
             + $"delete keys and compact, or enlarge that disk{(isDown ? ", or remove that member, which is down" : "")}";
     }
 
@@ -182,7 +185,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         foreach (var (member, report) in _reports.ToList())
         {
             // The supported level is null for a member that is not connected.
-            if (_replica.GetSupportedLevel(member) is null) _reports[member] = report with { DownAt = context.Now };
+            if (health.GetSupportedLevel(member) is null) _reports[member] = report with { DownAt = context.Now };
             else if (context.Now - report.ReceivedAt > s_reportLifetime && context.Now - report.DownAt > s_reportLifetime)
                 _reports.Remove(member);
         }
@@ -197,7 +200,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
 
             // Use the member's highest limit if it is silent, or if its disk is full and a majority can continue without it. Otherwise use
             // its whole-disk limit.
-            var limit = isDown || _replica.IsFullAndDispensable(member) ? report.HighestBytes : report.WholeDiskBytes;
+            var limit = isDown || health.IsFullAndDispensable(member) ? report.HighestBytes : report.WholeDiskBytes;
             if (!context.MemberIds.Contains(member)) _ = _reports.Remove(member) | _nextReports.Remove(member);
             else if (limit is { } bytes && bytes < _smallestPeerLimit.Bytes)
                 _smallestPeerLimit = (member, bytes, isDown);
@@ -205,31 +208,31 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
 
         LimitToQuorum();
         Quotas.KeepOnly(_reports.Keys);
-        _replica.Disk?.ClusterLimitBytes = LimitBytes;
+        diskSpace?.ClusterLimitBytes = LimitBytes;
     }
 
     /// <summary>Lowers the limit to the smallest current limit within the quorum that has the most space.</summary>
     private void LimitToQuorum()
     {
-        var bottleneck = _replica.GetVoters().Where(_replica.Reaches).OrderByDescending(GetCurrentLimit).Take(_replica.GetQuorumSize())
+        var bottleneck = context.Replica.Voters.Where(health.Reaches).OrderByDescending(GetCurrentLimit).Take(context.Replica.QuorumSize)
             .LastOrDefault();
-        _isQuorumBottleneck = bottleneck == _replica.Self;
+        _isQuorumBottleneck = bottleneck == context.Self;
         if (!_isQuorumBottleneck && GetCurrentLimit(bottleneck) < _smallestPeerLimit.Bytes)
             _smallestPeerLimit = (bottleneck, GetCurrentLimit(bottleneck), false);
     }
 
     private long GetCurrentLimit(MemberId member) =>
-        member == _replica.Self ? OwnLimitBytes : _reports.TryGetValue(member, out var report) ? report.Bytes : long.MaxValue;
+        member == context.Self ? OwnLimitBytes : _reports.TryGetValue(member, out var report) ? report.Bytes : long.MaxValue;
 
     private void UpdateProblem(DiskSpaceMonitor disk)
     {
         var percent = 100.0 * FootprintBytes / Math.Max(1, disk.LimitBytes);
-        var description = disk.IsNearReserve ? $"The disk of {_replica.Name} has only {disk.FreeBytes >> 20} MiB free."
-            : percent >= WarningPercent ? $"The store uses {percent:0} % of the space available to it on the disk of {_replica.Name}."
+        var description = disk.IsNearReserve ? $"The disk of {context.Name} has only {disk.FreeBytes >> 20} MiB free."
+            : percent >= WarningPercent ? $"The store uses {percent:0} % of the space available to it on the disk of {context.Name}."
             : null;
-        if (description is null) _replica.View.Problems.Clear(ProblemKind.DiskNearlyFull);
+        if (description is null) problems.Clear(ProblemKind.DiskNearlyFull);
         else
-            _replica.View.Problems.Set(new(
+            problems.Set(new(
                 ProblemKind.DiskNearlyFull,
                 $"{description} When the disk is full, the member is drained or the cluster rejects puts.",
                 "Delete keys and compact, remove other files from the disk, or enlarge it."));

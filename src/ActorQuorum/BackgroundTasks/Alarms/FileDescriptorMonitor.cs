@@ -7,7 +7,8 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// A background task that reports a problem to the operator while less than a tenth of the process's file descriptor limit is left for
 /// client connections.
 /// </summary>
-internal sealed class FileDescriptorMonitor(BackgroundTaskContext context, FileDescriptorBudget descriptors) : IBackgroundTask
+internal sealed class FileDescriptorMonitor(
+    BackgroundTaskContext context, ProblemRegistry problems, FileDescriptorBudget descriptors) : IBackgroundTask
 {
     private static readonly TimeSpan s_countPeriod = TimeSpan.FromSeconds(5);
 
@@ -28,13 +29,13 @@ internal sealed class FileDescriptorMonitor(BackgroundTaskContext context, FileD
         _reportedUse = used;
         if (used is null)
         {
-            context.Replica.View.Problems.Clear(ProblemKind.DescriptorsNearlyUsed);
+            problems.Clear(ProblemKind.DescriptorsNearlyUsed);
             return;
         }
 
-        context.Replica.View.Problems.Set(new(
+        problems.Set(new(
             ProblemKind.DescriptorsNearlyUsed,
-            $"{context.Replica.Name} uses {used} of its {descriptors.Limit} file descriptors, "
+            $"{context.Name} uses {used} of its {descriptors.Limit} file descriptors, "
             + "and will reject new client connections before the descriptors run out.",
             "Close unused client connections, or raise the limit (ulimit -n, or LimitNOFILE for systemd) and restart the member."));
     }

@@ -15,7 +15,6 @@ internal sealed class FullDiskFollowerRecovery(BackgroundTaskContext context, Cl
 {
     private static readonly TimeSpan s_minInterval = TimeSpan.FromSeconds(15);
 
-    private readonly Replica _replica = context.Replica;
     private TimeSpan _nextAttemptAt;
     private bool _hasRejectedWrite;
 
@@ -28,7 +27,7 @@ internal sealed class FullDiskFollowerRecovery(BackgroundTaskContext context, Cl
     public void TriggerIfDue(IReadOnlyCollection<MemberId> lowSpaceMembers)
     {
         if (context.Now < _nextAttemptAt) return;
-        if (_hasRejectedWrite && alarm.IsReady && !lowSpaceMembers.Contains(_replica.Self)) ReactivateAlarm(lowSpaceMembers);
+        if (_hasRejectedWrite && alarm.IsReady && !lowSpaceMembers.Contains(context.Self)) ReactivateAlarm(lowSpaceMembers);
     }
 
     /// <summary>Activates the alarm again, only to produce a log entry that the follower can drop.</summary>

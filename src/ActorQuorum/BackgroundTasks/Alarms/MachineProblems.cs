@@ -8,7 +8,9 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// A background task that warns the operator when the machine is unsuitable for production although the node still works: slow disk
 /// flushes, little free disk space, or a low file descriptor limit.
 /// </summary>
-internal sealed class MachineProblems(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class MachineProblems(
+    BackgroundTaskContext context, DiskSpaceMonitor? diskSpace, FileDescriptorBudget descriptors, ProblemRegistry problems,
+    NodeMetrics metrics) : IBackgroundTask
 {
     private const double MaxFlushP99Ms = 250;
     private const double MaxFlushMedianMs = 50;
@@ -22,7 +24,6 @@ internal sealed class MachineProblems(BackgroundTaskContext context) : IBackgrou
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    private readonly Replica _replica = context.Replica;
     private TimeSpan _nextCheck;
 
     public static NodeProblem? CheckFlushes(string member, long count, double medianMs, double p99Ms) =>
@@ -46,19 +47,16 @@ internal sealed class MachineProblems(BackgroundTaskContext context) : IBackgrou
     {
         if (context.Now < _nextCheck) return;
         _nextCheck = context.Now + s_period;
-        var flushes = _replica.View.RecentFlushes.GetCounts(_replica.Metrics.FsyncSeconds);
+        var flushes = context.Replica.RecentFlushes.GetCounts(metrics.FsyncSeconds);
         var medianMs = 1000 * (DurationBuckets.Quantile(flushes, 0.5) ?? 0);
         var p99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0);
-        SetOrClear(ProblemKind.SlowFlushes, CheckFlushes(_replica.Name, flushes.Sum(), medianMs, p99Ms));
+        problems.SetOrClear(ProblemKind.SlowFlushes, CheckFlushes(context.Name, flushes.Sum(), medianMs, p99Ms));
 
         // Skip the size checks in a simulation (which does not use the process's descriptor budget), because its machines are a thousand
         // times smaller than real ones.
-        if (_replica.Descriptors != FileDescriptorBudget.Process) return;
-        var isNearlyFull = _replica.View.Problems.Find(ProblemKind.DiskNearlyFull) is not null;
-        SetOrClear(ProblemKind.SmallDisk, isNearlyFull ? null : CheckFreeSpace(_replica.Name, _replica.Disk?.FreeBytes));
-        SetOrClear(ProblemKind.FewDescriptors, CheckDescriptors(_replica.Name, _replica.Descriptors.Limit));
+        if (descriptors != FileDescriptorBudget.Process) return;
+        var isNearlyFull = problems.Find(ProblemKind.DiskNearlyFull) is not null;
+        problems.SetOrClear(ProblemKind.SmallDisk, isNearlyFull ? null : CheckFreeSpace(context.Name, diskSpace?.FreeBytes));
+        problems.SetOrClear(ProblemKind.FewDescriptors, CheckDescriptors(context.Name, descriptors.Limit));
     }
-
-    private void SetOrClear(ProblemKind kind, NodeProblem? problem) =>
-        _replica.View.Problems.SetOrClear(kind, problem?.Description, problem?.Remedy ?? "");
 }

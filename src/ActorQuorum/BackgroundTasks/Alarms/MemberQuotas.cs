@@ -1,3 +1,5 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.BackgroundTasks.Alarms;
@@ -10,7 +12,7 @@ internal readonly record struct MemberLimit(MemberId Member, long Bytes);
 /// its own quota raises the NOSPACE alarm for the cluster, so <see cref="PersistenceQuota"/> keeps Akka.Persistence journals below the
 /// smallest quota.
 /// </summary>
-internal sealed class MemberQuotas(BackgroundTaskContext context)
+internal sealed class MemberQuotas(BackgroundTaskContext context, StorageOptions storageOptions, DiskSpaceMonitor? diskSpace)
 {
     private static readonly MemberLimit s_none = new(MemberId.None, long.MaxValue);
 
@@ -31,7 +33,7 @@ internal sealed class MemberQuotas(BackgroundTaskContext context)
     public DiskLimit? CreateReport(long diskLimitBytes)
     {
         // Report the key quota only if it covers all keys: it was set explicitly, or this member has no disk to move keys to.
-        var hasKeyQuota = context.Replica.Options.Log.QuotaBytes is not null || context.Replica.Disk is null;
+        var hasKeyQuota = storageOptions.QuotaBytes is not null || diskSpace is null;
         var keyQuotaBytes = hasKeyQuota ? ToReported(context.State.QuotaBytes) : 0;
         var storeQuotaBytes = ToReported(context.State.DiskQuotaBytes);
         if (diskLimitBytes == long.MaxValue && keyQuotaBytes == 0 && storeQuotaBytes == 0) return null;
@@ -52,7 +54,7 @@ internal sealed class MemberQuotas(BackgroundTaskContext context)
     private static long ToReported(long quotaBytes) => quotaBytes < DiskLimit.Unlimited ? quotaBytes : 0;
 
     private MemberLimit PickSmaller(long ownBytes, MemberLimit others) =>
-        ownBytes <= others.Bytes ? new(context.Replica.Self, ownBytes) : others;
+        ownBytes <= others.Bytes ? new(context.Self, ownBytes) : others;
 
     private MemberLimit FindSmallest(Func<DiskLimit, long> getQuota)
     {

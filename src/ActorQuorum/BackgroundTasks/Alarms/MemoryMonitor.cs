@@ -1,6 +1,9 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.BackgroundTasks.Alarms;
 
@@ -18,8 +21,13 @@ internal sealed class MemoryMonitor : IBackgroundTask
 
     private const string MoreMemory = "give the process more memory (its container's limit, or DOTNET_GCHeapHardLimit)";
 
+    private readonly NodeOptions _options;
+    private readonly StoreLimits _storeLimits;
+    private readonly Func<long> _getDeferredBytes;
+    private readonly ValueStore? _valueStore;
+    private readonly MemoryBudget _memory;
+    private readonly ProblemRegistry _problems;
     private readonly BackgroundTaskContext _context;
-    private readonly Replica _replica;
     private readonly ActorLifetime _lifetime;
     private TimeSpan? _changePendingSince;
     private bool _isRaised;
@@ -28,10 +36,19 @@ internal sealed class MemoryMonitor : IBackgroundTask
     /// When the node terminates, even by a failure, its usage is removed from the heap budget and the reservations in
     /// <paramref name="pending"/> are released.
     /// </summary>
-    public MemoryMonitor(BackgroundTaskContext context, ActorLifetime lifetime, MemoryBudget pending)
+    public MemoryMonitor(
+        BackgroundTaskContext context, NodeOptions options, StoreLimits storeLimits, Func<long> getDeferredBytes, ValueStore? valueStore,
+        MemoryBudget memory, ProblemRegistry problems, ActorLifetime lifetime, MemoryBudget pending)
     {
-        (_context, _replica, _lifetime) = (context, context.Replica, lifetime);
-        if (_replica.Memory.Heap is not { } heap) return;
+        _options = options;
+        _storeLimits = storeLimits;
+        _getDeferredBytes = getDeferredBytes;
+        _valueStore = valueStore;
+        _memory = memory;
+        _problems = problems;
+        _context = context;
+        _lifetime = lifetime;
+        if (memory.Heap is not { } heap) return;
         lifetime.Completion.ContinueWith(
             _ =>
             {
@@ -43,22 +60,21 @@ internal sealed class MemoryMonitor : IBackgroundTask
 
     public void Tick()
     {
-        var values = _replica.View.Values;
-        values?.Cache.FitTo(_context.State.StoreBytes);
-        if (_replica.Memory.Heap is not { } heap) return;
+        _valueStore?.Cache.FitTo(_context.State.StoreBytes);
+        if (_memory.Heap is not { } heap) return;
 
         // Add up the long-lived memory, in this order: the state, the value cache, maintenance buffers, the newest log entries, the cache
         // of rows read from SSTables, and the key trees that readers have built on demand.
-        var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes + values.MaintenanceMemoryBytes)
-            + Math.Min(_replica.View.LogSizeBytes, _replica.LogMemoryBytes) + _context.State.View.Index.Older.RowCache.MaxBytes
-            + _replica.Store.Index.DeferredBytes;
+        var heldBytes = _context.State.MemoryBytes
+            + (_valueStore is null ? 0 : _valueStore.Cache.UsedBytes + _valueStore.MaintenanceMemoryBytes)
+            + Math.Min(_context.Replica.LogSizeBytes, _options.LogMemoryBytes) + _context.State.View.Index.Older.RowCache.MaxBytes
+            + _getDeferredBytes();
         var (nodes, othersBytes) = heap.Report(this, heldBytes);
 
         // If the node has failed on another thread during this tick, the report above has added it to the heap budget again, so remove it.
         if (_lifetime.HasEnded) heap.Remove(this);
-        if (_replica.Options.Log.QuotaBytes is null)
-            _replica.Store.Limits.QuotaBytes = GetQuotaShare(
-                _replica.Options.Log.GetQuotaBytes(_replica.Options.Storage), nodes, othersBytes);
+        if (_options.Log.QuotaBytes is null)
+            _storeLimits.QuotaBytes = GetQuotaShare(_options.Log.GetQuotaBytes(_options.Storage), nodes, othersBytes);
         UpdateDebouncedProblem(FindProblem(heap));
     }
 
@@ -81,7 +97,7 @@ internal sealed class MemoryMonitor : IBackgroundTask
             return Describe(
                 "connections", heap.Connections.ReservedBytes, heap.Connections.LimitBytes,
                 $"Let clients share connections, or {MoreMemory}.");
-        var clients = IsNearlyFull(heap.Clients) ? heap.Clients : _replica.Memory;
+        var clients = IsNearlyFull(heap.Clients) ? heap.Clients : _memory;
         return IsNearlyFull(clients)
             ? Describe(
                 "requests and responses", clients.ReservedBytes, clients.LimitBytes,
@@ -91,7 +107,7 @@ internal sealed class MemoryMonitor : IBackgroundTask
 
     private NodeProblem Describe(string users, long usedBytes, long limitBytes, string remedy) => new(
         ProblemKind.MemoryNearlyFull,
-        $"The memory of {_replica.Name} is nearly full: {users} use {usedBytes >> 20} of {limitBytes >> 20} MiB.", remedy);
+        $"The memory of {_context.Name} is nearly full: {users} use {usedBytes >> 20} of {limitBytes >> 20} MiB.", remedy);
 
     private void UpdateDebouncedProblem(NodeProblem? problem)
     {
@@ -99,9 +115,9 @@ internal sealed class MemoryMonitor : IBackgroundTask
         if (_context.Now - _changePendingSince >= DebounceTime)
         {
             (_isRaised, _changePendingSince) = (!_isRaised, null);
-            if (!_isRaised) _replica.View.Problems.Clear(ProblemKind.MemoryNearlyFull);
+            if (!_isRaised) _problems.Clear(ProblemKind.MemoryNearlyFull);
         }
 
-        if (_isRaised && problem is not null) _replica.View.Problems.Set(problem);
+        if (_isRaised && problem is not null) _problems.Set(problem);
     }
 }

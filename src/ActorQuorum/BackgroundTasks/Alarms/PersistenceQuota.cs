@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Journal;
@@ -12,7 +13,8 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// journal always leaves space for leases and locks. Journal writes stop at 70 % of a storage quota, 90 % of the key limit, or about 90 %
 /// of the smallest disk. Part of <see cref="SpaceAlarms"/>.
 /// </summary>
-internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits disks)
+internal sealed class PersistenceQuota(
+    BackgroundTaskContext context, DiskSpaceMonitor? diskSpace, ProblemRegistry problems, DiskLimits disks)
 {
     /// <summary>
     /// The percentage of each quota that live data may reach. It is below the 75 % at which early compaction starts, so that compaction has
@@ -75,8 +77,8 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
         var reason = Describe(cause);
         var canWait = cause == Cause.DiskWithHistory && isFreeing;
         if (!canWait)
-            context.Replica.View.Problems.Set(new(
-                ProblemKind.JournalFull, $"The leader {context.Replica.Name} rejects events and snapshots, because {reason}.",
+            problems.Set(new(
+                ProblemKind.JournalFull, $"The leader {context.Name} rejects events and snapshots, because {reason}.",
                 "Delete events or snapshots, raise the quota that is full, or enlarge the disk. "
                 + "If deletes free nothing, `aq journal projections` shows which projection retains the events."));
         return new(QuorumError.NoSpace, reason, canWait);
@@ -90,7 +92,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     {
         // The second byte of an encoded command is its kind.
         if (command.Span is not [_, (byte)CommandKind.ChangeJournal, ..]) return command;
-        _lastIndex = Math.Max(_lastIndex, context.Replica.View.Core.LastIndex) + 1;
+        _lastIndex = Math.Max(_lastIndex, context.Replica.Core.LastIndex) + 1;
         var pending = Math.Max(1, _lastIndex - context.State.AppliedIndex);
         return JournalChange.StampAvailableBytes(command, Math.Max(0, GetBytesAvailableForCopies()) / pending);
     }
@@ -98,8 +100,8 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     /// <summary>Clears the journal-full problem once its cause has ended.</summary>
     public void Update()
     {
-        if (context.State.AppliedIndex >= context.Replica.View.Core.LastIndex) _lastIndex = 0;
-        if (!context.IsLeading || FindCause() == Cause.None) context.Replica.View.Problems.Clear(ProblemKind.JournalFull);
+        if (context.State.AppliedIndex >= context.Replica.Core.LastIndex) _lastIndex = 0;
+        if (!context.IsLeading || FindCause() == Cause.None) problems.Clear(ProblemKind.JournalFull);
     }
 
     private static long GetPercentOf(MemberLimit quota, int percent = LiveDataPercent) => quota.Bytes / 100 * percent;
@@ -119,7 +121,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     private Cause FindCause()
     {
         var index = context.State.View.Keys;
-        if (context.Replica.Disk is { IsNearReserve: true }) return Cause.LowDisk;
+        if (diskSpace is { IsNearReserve: true }) return Cause.LowDisk;
         if (index.Sizes.LatestBytes >= GetPercentOf(disks.Quotas.Keys)) return Cause.KeyQuota;
         if (index.Sizes.LatestBytes + index.Sizes.LatestDiskBytes >= GetPercentOf(disks.Quotas.Store)) return Cause.StoreQuota;
         if (index.Live >= MaxKeys) return Cause.KeyCount;
@@ -134,10 +136,10 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     {
         const string IsReserved = "is reserved for leases and locks";
         var sizes = context.State.View.Keys.Sizes;
-        var disk = $"the space on the disk of {context.Replica.NameOf(disks.LimitingMember)}";
+        var disk = $"the space on the disk of {context.NameOf(disks.LimitingMember)}";
         return cause switch
         {
-            Cause.LowDisk => $"the disk of {context.Replica.Name} has less than twice storage.reserve free, which {IsReserved}",
+            Cause.LowDisk => $"the disk of {context.Name} has less than twice storage.reserve free, which {IsReserved}",
             Cause.KeyQuota => DescribeQuota(sizes.LatestBytes, "storage.quota", disks.Quotas.Keys),
             Cause.StoreQuota => DescribeQuota(sizes.LatestBytes + sizes.LatestDiskBytes, "storage.disk-quota", disks.Quotas.Store),
             Cause.KeyCount => $"the store has {MaxKeys} keys, and the remaining capacity {IsReserved}",
@@ -147,7 +149,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
         };
 
         string DescribeQuota(long liveBytes, string setting, MemberLimit quota) => $"the store has {liveBytes} bytes of live data, "
-            + $"and {setting} of {context.Replica.NameOf(quota.Member)} above {GetPercentOf(quota)} {IsReserved}";
+            + $"and {setting} of {context.NameOf(quota.Member)} above {GetPercentOf(quota)} {IsReserved}";
     }
 
     private static bool GrowsJournal(ReadOnlyMemory<byte> command) =>

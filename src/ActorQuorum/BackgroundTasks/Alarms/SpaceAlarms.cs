@@ -1,3 +1,4 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
@@ -23,7 +24,9 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// If other applications' files fill a member's disk while a majority still has space, that member drains its clients instead of reporting
 /// a shortage, and the cluster keeps accepting writes.
 /// </remarks>
-internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class SpaceAlarms(
+    BackgroundTaskContext context, StorageOptions storageOptions, MemberHealth health, DiskSpaceMonitor? diskSpace, IPeers peers,
+    ProblemRegistry problems, ILogger logger) : IBackgroundTask, IAdmissionCheck
 {
     /// <summary>A command up to this size always fits into the log while space is low.</summary>
     private const int SmallCommandBytes = 64 << 10;
@@ -41,8 +44,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     private static readonly Hold s_awaitsSuccessor =
         new(QuorumError.NoSpace, "the leader's disk is nearly full, and no other member has taken over yet", CanWait: true);
 
-    private readonly Replica _replica = context.Replica;
-    private readonly DiskLimits _limits = new(context);
+    private readonly DiskLimits _limits = new(context, storageOptions, health, diskSpace, peers, problems);
+    private readonly SpaceProblem _problem = new(context, problems);
     private readonly ClusterAlarm _alarm = new(context, AlarmType.Nospace);
     private readonly SortedDictionary<MemberId, (Shortage Kind, TimeSpan ReportedAt)> _shortages = [];
     private TimeSpan _nextReport;
@@ -50,9 +53,9 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     private bool _wasQuotaReached;
 
     /// <summary>Whether this node's disk has enough free space, no member reports a shortage, and no NOSPACE alarm is active.</summary>
-    public bool HasSpace => _replica.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
+    public bool HasSpace => context.Replica.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
 
-    public PersistenceQuota Journals => field ??= new(context, _limits);
+    public PersistenceQuota Journals => field ??= new(context, diskSpace, problems, _limits);
 
     private FullDiskFollowerRecovery FollowerRecovery => field ??= new(context, _alarm);
 
@@ -97,7 +100,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
             case DiskSpaceChanged: ReportShortage(isOverQuota: false); break;
 
             // A full member is "dispensable" if the cluster can continue without it. It then counts as down, and raises no alarm.
-            case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading && !_replica.IsFullAndDispensable(from):
+            case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading && !health.IsFullAndDispensable(from):
                 _shortages[from] = (kind, context.Now);
                 break;
         }
@@ -111,7 +114,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     {
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         if (_limits.HoldForMeasurement(request.Payload.Length) is { } unmeasured) return unmeasured;
-        var (disk, state) = (_replica.View.DiskSpace, context.State);
+        var (disk, state) = (context.Replica.DiskSpace, context.State);
         if (Journals.Admit(request.Payload, IsFreeingMemory) is { } hold) return hold;
         if (state.View.Keys.Live >= MaxKeys && RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, $"the store has reached its limit of {MaxKeys} keys; delete keys", CanWait: false);
@@ -128,7 +131,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
         // Name the first cause that applies: this node's disk, its quotas, the cluster's disk limit, another member's shortage, or an
         // alarm.
         var reason = disk != DiskSpace.Enough
-                ? $"the leader's disk is nearly full; free some space on {_replica.Name}, and writes will resume automatically"
+                ? $"the leader's disk is nearly full; free some space on {context.Name}, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
                 ? $"the store has {state.SizeBytes} bytes in memory, and its quota is {state.QuotaBytes}; "
                     + "delete keys, or raise storage.quota"
@@ -141,7 +144,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
 
         // The disk is too full even for a delete. If no other application's files are to blame, the node's own maintenance is using the
         // space briefly, so let the command wait.
-        if (disk == DiskSpace.VeryLow && _replica.Disk is { HasForeignFiles: false } && !RequestCost.NeedsSpace(request.Payload))
+        if (disk == DiskSpace.VeryLow && diskSpace is { HasForeignFiles: false } && !RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, reason, CanWait: true);
 
         // Let the command wait only if the disks have space and no alarm is active, so that only a quota or the disk limit is in the way,
@@ -153,8 +156,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     /// Whether another member could accept the command as the leader. A put needs a majority with free space, but a delete needs only one
     /// healthy voter to take over.
     /// </summary>
-    private bool WouldSuccessorAccept(ReadOnlyMemory<byte> command) => _replica.IsFullAndDispensable(_replica.Self)
-        || (!RequestCost.NeedsSpace(command) && _replica.GetVoters().Any(voter => voter != _replica.Self && _replica.IsHealthy(voter)));
+    private bool WouldSuccessorAccept(ReadOnlyMemory<byte> command) => health.IsFullAndDispensable(context.Self)
+        || (!RequestCost.NeedsSpace(command) && context.Replica.Voters.Any(voter => voter != context.Self && health.IsHealthy(voter)));
 
     /// <summary>
     /// Whether a command's log entry fits into the disk reserve (<c>storage.reserve</c>). Even a delete can be large, because it contains
@@ -163,54 +166,53 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     private bool FitsReserve(int commandBytes)
     {
         if (commandBytes <= SmallCommandBytes) return true;
-        var halfBytes = _replica.Options.Log.ReserveBytes / 2;
-        return commandBytes <= halfBytes && (_replica.Disk?.EstimatedFreeBytes ?? long.MaxValue) - commandBytes >= halfBytes;
+        var halfBytes = storageOptions.ReserveBytes / 2;
+        return commandBytes <= halfBytes && (diskSpace?.EstimatedFreeBytes ?? long.MaxValue) - commandBytes >= halfBytes;
     }
 
     private void ReportShortage(bool isOverQuota)
     {
-        var isFull = _replica.View.DiskSpace != DiskSpace.Enough;
-        _replica.View.Problems.SetOrClear(
-            ProblemKind.DiskFull, isFull ? $"The disk of {_replica.Name} has less than storage.reserve of free space." : null,
+        var isFull = context.Replica.DiskSpace != DiskSpace.Enough;
+        problems.SetOrClear(
+            ProblemKind.DiskFull, isFull ? $"The disk of {context.Name} has less than storage.reserve of free space." : null,
             "Remove other files from that disk, or enlarge it. Never delete files in the data directory.");
         var shortage = isFull ? Shortage.Disk : isOverQuota ? ReachedQuota : null;
-        if (_replica.IsFullAndDispensable(_replica.Self)) shortage = null;
-        if (shortage is not { } kind) _shortages.Remove(_replica.Self);
-        else if (context.IsLeading) _shortages[_replica.Self] = (kind, context.Now);
-        else if (!context.Core.Leader.IsNone) _replica.Peers.Send(context.Core.Leader, new SpaceShortage(kind));
+        if (health.IsFullAndDispensable(context.Self)) shortage = null;
+        if (shortage is not { } kind) _shortages.Remove(context.Self);
+        else if (context.IsLeading) _shortages[context.Self] = (kind, context.Now);
+        else if (!context.Core.Leader.IsNone) peers.Send(context.Core.Leader, new SpaceShortage(kind));
         if (context.IsLeading) UpdateAlarms();
-        SpaceProblem.Update(
-            context, shortage, _shortages.Count == 0 && _limits.IsReached && !IsFreeingMemory ? _limits.LimitingMember : null);
+        _problem.Update(shortage, _shortages.Count == 0 && _limits.IsReached && !IsFreeingMemory ? _limits.LimitingMember : null);
     }
 
     private string Describe(MemberId member) => _shortages[member].Kind switch
     {
-        Shortage.Disk => $"the disk of {_replica.NameOf(member)} is nearly full; free space on it, or delete keys and compact",
+        Shortage.Disk => $"the disk of {context.NameOf(member)} is nearly full; free space on it, or delete keys and compact",
         Shortage.MemoryQuota =>
-            $"the memory of the store on {_replica.NameOf(member)} has reached storage.quota; delete keys, or raise the quota",
-        Shortage.DiskQuota => $"the store on {_replica.NameOf(member)} has reached storage.disk-quota; delete keys, or raise the quota",
-        _ => $"the disk of {_replica.NameOf(member)} is nearly full, or its store has reached storage.quota",
+            $"the memory of the store on {context.NameOf(member)} has reached storage.quota; delete keys, or raise the quota",
+        Shortage.DiskQuota => $"the store on {context.NameOf(member)} has reached storage.disk-quota; delete keys, or raise the quota",
+        _ => $"the disk of {context.NameOf(member)} is nearly full, or its store has reached storage.quota",
     };
 
     /// <summary>Proposes the next change needed to bring the stored alarms in line with the members' reports.</summary>
     private void UpdateAlarms()
     {
         foreach (var (member, (_, reportedAt)) in _shortages.ToList())
-            if (context.Now - reportedAt > s_reportLifetime || _replica.IsFullAndDispensable(member))
+            if (context.Now - reportedAt > s_reportLifetime || health.IsFullAndDispensable(member))
                 _shortages.Remove(member);
         if (!_alarm.IsReady) return;
         foreach (var member in _shortages.Keys.Except(_alarm.Members))
         {
-            _replica.StorageLogger.LogWarning("Alarm NOSPACE: {Reason}. The cluster rejects puts until there is space", Describe(member));
+            logger.LogWarning("Alarm NOSPACE: {Reason}. The cluster rejects puts until there is space", Describe(member));
             _alarm.Change(member, isActive: true);
             return;
         }
 
         // A new leader gives the other members time to report before it clears their alarms.
         var hasWaitedForReports = context.Now - _leaderSince > s_reportLifetime;
-        foreach (var member in _alarm.Members.Except(_shortages.Keys).Where(member => hasWaitedForReports || member == _replica.Self))
+        foreach (var member in _alarm.Members.Except(_shortages.Keys).Where(member => hasWaitedForReports || member == context.Self))
         {
-            _replica.StorageLogger.LogInformation("Alarm NOSPACE cleared for {Member}", _replica.NameOf(member));
+            logger.LogInformation("Alarm NOSPACE cleared for {Member}", context.NameOf(member));
             _alarm.Change(member, isActive: false);
             return;
         }

@@ -1,9 +1,9 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Watches;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.BackgroundTasks.Alarms;
@@ -31,7 +31,9 @@ internal sealed record StateRepaired : BackgroundTaskEvent;
 /// </list>
 /// See docs/internals/state-machine.md, "Diverged members".
 /// </remarks>
-internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class StateRepair(
+    BackgroundTaskContext context, ServiceStatus serviceStatus, WatchHub watches, SnapshotFiles? snapshotFiles, IPeers peers,
+    RevisionCheck revisions, Action? restartEmpty, ProblemRegistry problems, ILogger logger) : IBackgroundTask
 {
     private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(100);
 
@@ -41,8 +43,6 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
     /// </summary>
     private static readonly TimeSpan s_responseLifetime = TimeSpan.FromSeconds(2);
 
-    private readonly Replica _replica = context.Replica;
-    private readonly RevisionCheck _revisions = context.Replica.Revisions;
     private readonly Dictionary<MemberId, (bool IsServing, TimeSpan At)> _responses = [];
     private TimeSpan _nextPollAt;
 
@@ -70,30 +70,30 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         if (_isRepairing) return;
         _isRepairing = true;
         PublishStatus();
-        _replica.StorageLogger.LogError("{Node} is replacing its corrupt state with the leader's state", _replica.Name);
+        logger.LogError("{Node} is replacing its corrupt state with the leader's state", context.Name);
 
         // A node without a snapshot store has no files to save first.
-        if (_replica.Snapshots is null) _replica.Repair?.Invoke();
+        if (snapshotFiles is null) restartEmpty?.Invoke();
         else context.Tell(new SetStateAside());
     }
 
     public void Tick()
     {
-        if (!_replica.IsDivergent && !_revisions.HasDisagreement()) return;
+        if (!context.Replica.IsDivergent && !revisions.HasDisagreement()) return;
         foreach (var (member, response) in _responses)
             if (context.Now - response.At > s_responseLifetime)
                 _responses.Remove(member);
-        _revisions.KeepOnly(_responses.Keys);
+        revisions.KeepOnly(_responses.Keys);
         EvaluateResponses();
         PublishStatus();
         if (context.Now < _nextPollAt) return;
         _nextPollAt = context.Now + s_pollPeriod;
 
         // The request number is 0, because replies are not matched to requests.
-        foreach (var member in context.MemberIds.Where(member => member != _replica.Self))
-            _replica.Peers.Send(member, new SummaryRequest(0));
+        foreach (var member in context.MemberIds.Where(member => member != context.Self))
+            peers.Send(member, new SummaryRequest(0));
         var successor = context.MemberIds.FirstOrDefault(member => IsServing(member) && context.Membership.IsVoter(member));
-        if (_replica.IsDivergent && context.IsLeading && !successor.IsNone) context.Tell(new HandOver(successor));
+        if (context.Replica.IsDivergent && context.IsLeading && !successor.IsNone) context.Tell(new HandOver(successor));
     }
 
     public void Handle(object message)
@@ -102,29 +102,16 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         {
             case FromPeer(var from, SummaryReply { Summary: var summary }):
                 _responses[from] = (summary.CanVote && !summary.Problems.Any(problem => problem.Is(ProblemKind.StateDiffers)), context.Now);
-                _revisions.Compare(from, summary.AppliedIndex, summary.Revision, isLeader: false);
+                revisions.Compare(from, summary.AppliedIndex, summary.Revision, isLeader: false);
                 break;
             case StateRepaired:
                 _outvotedAt = null;
                 _isRepairing = false;
-                _revisions.IsInDoubt = false;
+                revisions.IsInDoubt = false;
                 SetHashMismatch(false);
                 break;
         }
     }
-
-    /// <summary>Rejects commands while the state has diverged. Queries are checked later, just before they read the state.</summary>
-    public Hold? Admit(Request request) => request.Kind == RequestKind.Command ? FindRejection(_replica, request) : null;
-
-    /// <summary>
-    /// Returns the rejection for a request on a diverged node, or null. The query for alarms is still served, because logins and membership
-    /// changes send it. (The second byte of a payload is the request's kind.)
-    /// </summary>
-    public static Hold? FindRejection(Replica replica, Request request) =>
-        replica.IsDivergent && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
-            ? new(QuorumError.NoLeader, $"the state of {replica.Name} differs from that of other members; use another member",
-                CanWait: false)
-            : null;
 
     private bool IsServing(MemberId member) => _responses.GetValueOrDefault(member).IsServing;
 
@@ -135,34 +122,34 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         if (members.Members.IsEmpty) return;
 
         // AgreesWith returns null for a member whose revision is not known.
-        if (members.IsQuorum(member => _revisions.AgreesWith(member) == false)) _outvotedAt ??= context.Now;
-        var mayBeRight = _outvotedAt is null && members.IsQuorum(member => _revisions.AgreesWith(member) != false);
-        var isConfirmed = members.IsQuorum(member => member == _replica.Self || _revisions.AgreesWith(member) == true);
+        if (members.IsQuorum(member => revisions.AgreesWith(member) == false)) _outvotedAt ??= context.Now;
+        var mayBeRight = _outvotedAt is null && members.IsQuorum(member => revisions.AgreesWith(member) != false);
+        var isConfirmed = members.IsQuorum(member => member == context.Self || revisions.AgreesWith(member) == true);
 
         // Stop serving (IsInDoubt) if no majority can agree with this node, or if it contradicts the leader. The leader may be the one that
         // is wrong, but it finds out only when this node reports the problem.
-        var contradictsLeader = IsServing(leader) && _revisions.AgreesWith(leader) == false;
-        if (!mayBeRight || contradictsLeader) _revisions.IsInDoubt = true;
-        else if (isConfirmed) _revisions.IsInDoubt = false;
+        var contradictsLeader = IsServing(leader) && revisions.AgreesWith(leader) == false;
+        if (!mayBeRight || contradictsLeader) revisions.IsInDoubt = true;
+        else if (isConfirmed) revisions.IsInDoubt = false;
         if (context.Now - _outvotedAt >= s_responseLifetime && IsServing(leader) && members.IsQuorum(IsServing)) Repair();
     }
 
     private void PublishStatus()
     {
-        _replica.View.HasDivergedState = _hasHashMismatch || _isRepairing;
-        if (_replica.IsDivergent == _isProblemReported) return;
+        serviceStatus.HasDivergedState = _hasHashMismatch || _isRepairing;
+        if (context.Replica.IsDivergent == _isProblemReported) return;
         _isProblemReported = !_isProblemReported;
-        _replica.Store.Watches.SetSuspended(_isProblemReported);
+        watches.SetSuspended(_isProblemReported);
         if (!_isProblemReported)
         {
-            _replica.View.Problems.Clear(ProblemKind.StateDiffers);
+            problems.Clear(ProblemKind.StateDiffers);
             return;
         }
 
         var problem = new NodeProblem(
-            ProblemKind.StateDiffers, $"The state of {_replica.Name} differs from that of other members, so it does not serve clients.",
+            ProblemKind.StateDiffers, $"The state of {context.Name} differs from that of other members, so it does not serve clients.",
             "Start any member that is down. If a majority agrees, the repair is automatic. "
             + "Otherwise save a backup from each member, and restore the best one (docs/operate/corruption.md).");
-        _replica.View.Problems.Set(problem);
+        problems.Set(problem);
     }
 }

@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Mvcc;
@@ -13,7 +14,9 @@ namespace ActorQuorum.BackgroundTasks.Compaction;
 /// Akka.Persistence journals have a separate, earlier compaction revision. Every node tracks the age of revisions, but only the leader
 /// proposes compactions, and only if there is something to remove, so the log of an idle cluster does not grow.
 /// </summary>
-internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class AutoCompaction(
+    BackgroundTaskContext context, NodeOptions options, MemberHealth health, Func<RevisionGaps> getGaps,
+    DiskSpaceMonitor? diskSpace) : IBackgroundTask
 {
     /// <summary>
     /// Old versions of journal keys are compacted early once the store has grown by this many keys, so that they are usually removed before
@@ -23,7 +26,7 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    private readonly CompactionSchedule _schedule = new(context.Replica.Options.Compaction, () => context.Replica.Store.Gaps);
+    private readonly CompactionSchedule _schedule = new(options.Compaction, () => getGaps());
     private readonly SingleFlightProposer _proposer = new(context);
     private TimeSpan _nextCheckAt;
 
@@ -38,8 +41,8 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
     /// cluster's history for a local problem.
     /// </summary>
     private long RevisionToFreeSpace =>
-        context.Replica.Disk is { HasForeignFiles: true, IsNearReserve: true } && context.Replica.GetVoters()
-            .Any(context.Replica.IsPeerWithFreeSpace)
+        diskSpace is { HasForeignFiles: true, IsNearReserve: true } && context.Replica.Voters
+            .Any(health.IsPeerWithFreeSpace)
             ? 0
             : context.State.RevisionToCompact;
 
@@ -65,10 +68,10 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {
-        var isLowOnSpace = view.Alarms.HasNoSpace || context.Replica.Disk is { IsAtLimit: true };
+        var isLowOnSpace = view.Alarms.HasNoSpace || diskSpace is { IsAtLimit: true };
 
         // Both properties hold the revision of such a delete, or zero. The second is set only if its tombstones do not fit.
-        var revision = isLowOnSpace ? context.Replica.View.CompactedLargeDelete : context.Replica.View.UnmergeableDelete;
+        var revision = isLowOnSpace ? context.Replica.CompactedLargeDelete : context.Replica.UnmergeableDelete;
         if (view.Compacted <= 0 || view.Compacted != revision || !_proposer.IsReady) return;
         _proposer.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
     }
@@ -81,8 +84,8 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
     {
         if (_pendingJournalChange.Revision > journals.Compacted)
         {
-            var isOld = context.Now - _pendingJournalChange.SeenAt >= context.Replica.Options.Compaction.JournalAge;
-            var isUrgent = keys - _pendingJournalChange.Keys >= MaxNewerKeys || context.Replica.Disk is { IsLowOnSpace: true };
+            var isOld = context.Now - _pendingJournalChange.SeenAt >= options.Compaction.JournalAge;
+            var isUrgent = keys - _pendingJournalChange.Keys >= MaxNewerKeys || diskSpace is { IsLowOnSpace: true };
             if (!(isOld || isUrgent) || !_proposer.IsReady) return;
             var request = new CompactionRequest { Revision = _pendingJournalChange.Revision };
             _proposer.Send(Command.Encode(CommandKind.CompactJournals, request, Caller.Process));

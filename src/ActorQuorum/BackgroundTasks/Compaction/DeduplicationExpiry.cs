@@ -12,20 +12,19 @@ namespace ActorQuorum.BackgroundTasks.Compaction;
 /// which time, and the leader proposes a command that deletes the records older than the index that corresponds to their lifetime. A new
 /// leader therefore continues where the old one stopped. A restart loses the samples, which only delays the expiry.
 /// </remarks>
-internal sealed class DeduplicationExpiry(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class DeduplicationExpiry(BackgroundTaskContext context, LimitOptions limits) : IBackgroundTask
 {
     private const int SamplesPerSessionTime = 10;
 
-    private readonly LimitOptions _limits = context.Replica.Options.Limits;
     private readonly SingleFlightProposer _proposer = new(context);
     private readonly List<(TimeSpan Time, long Index)> _samples = [];
 
     public void Tick()
     {
         var now = context.Now;
-        if (_samples.Count > 0 && now - _samples[^1].Time < _limits.WriteSessionTime / SamplesPerSessionTime) return;
+        if (_samples.Count > 0 && now - _samples[^1].Time < limits.WriteSessionTime / SamplesPerSessionTime) return;
         _samples.Add((now, context.State.AppliedIndex));
-        var (sessionSample, keySample) = (FindLastSample(now - _limits.WriteSessionTime), FindLastSample(now - _limits.IdempotencyKeyTime));
+        var (sessionSample, keySample) = (FindLastSample(now - limits.WriteSessionTime), FindLastSample(now - limits.IdempotencyKeyTime));
         var (sessionsUpTo, keysUpTo) =
             (sessionSample < 0 ? 0 : _samples[sessionSample].Index, keySample < 0 ? 0 : _samples[keySample].Index);
         _samples.RemoveRange(0, Math.Max(0, Math.Min(sessionSample, keySample)));
@@ -37,7 +36,7 @@ internal sealed class DeduplicationExpiry(BackgroundTaskContext context) : IBack
         var isDue = writes.Checksum != writes.CheckpointChecksum
             || (writes.OldestSessionUse > 0 && writes.OldestSessionUse <= sessionsUpTo)
             || (writes.OldestKey > 0 && writes.OldestKey <= keysUpTo);
-        if (isDue && _proposer.IsReady && context.Replica.View.DiskSpace != DiskSpace.VeryLow)
+        if (isDue && _proposer.IsReady && context.Replica.DiskSpace != DiskSpace.VeryLow)
             _proposer.Send(DeduplicationTables.EncodeForget(sessionsUpTo, keysUpTo));
     }
 

@@ -13,7 +13,8 @@ namespace ActorQuorum.BackgroundTasks.Journals;
 /// deterministic state machine cannot obtain itself. Appends get the cluster ID and the time. A purge (which erases deleted events from
 /// every member's files) gets the list of members that have not finished it, and is also rate-limited here.
 /// </summary>
-internal sealed class JournalCommandStamper(BackgroundTaskContext context, PersistenceQuota quota) : IBackgroundTask
+internal sealed class JournalCommandStamper(
+    BackgroundTaskContext context, IPeers peers, PersistenceQuota quota) : IBackgroundTask, IAdmissionCheck
 {
     /// <summary>
     /// The minimum interval between purges started by users other than root, because a purge rewrites the files of all users.
@@ -66,7 +67,7 @@ internal sealed class JournalCommandStamper(BackgroundTaskContext context, Persi
     public ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command)
     {
         if (AppendBatch.NeedsStamp(command.Span))
-            return quota.Stamp(AppendBatch.Stamp(command, context.Replica.View.ClusterId, context.Clock.GetUtcNow()));
+            return quota.Stamp(AppendBatch.Stamp(command, context.Replica.ClusterId, context.Clock.GetUtcNow()));
         if (command.Span is not [_, (byte)CommandKind.PurgeJournal, ..] || !Command.TryDecode(command, out _, out var request))
             return command;
         return JournalPurge.Read(request) is { Revision: > 0 } purge
@@ -80,13 +81,12 @@ internal sealed class JournalCommandStamper(BackgroundTaskContext context, Persi
     /// </summary>
     private List<string> PollUnfinishedMembers(JournalPurge purge)
     {
-        var node = context.Replica;
-        _purgedRevisions[node.Self] = node.View.PurgedRevision;
+        _purgedRevisions[context.Self] = context.Replica.PurgedRevision;
         var unfinished = context.MemberIds.Where(member => _purgedRevisions.GetValueOrDefault(member) < purge.Revision).ToList();
-        if (context.Now < _nextPollAt) return unfinished.ConvertAll(node.NameOf);
+        if (context.Now < _nextPollAt) return unfinished.ConvertAll(context.NameOf);
         _nextPollAt = context.Now + s_minPollInterval;
-        foreach (var member in unfinished.Where(member => member != node.Self && node.Peers.GetConnectionStatus(member).IsConnected))
-            node.Peers.Send(member, new SummaryRequest(0));
-        return unfinished.ConvertAll(node.NameOf);
+        foreach (var member in unfinished.Where(member => member != context.Self && peers.GetConnectionStatus(member).IsConnected))
+            peers.Send(member, new SummaryRequest(0));
+        return unfinished.ConvertAll(context.NameOf);
     }
 }

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.BackgroundTasks.Admission;
 using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
@@ -23,9 +25,13 @@ namespace ActorQuorum.BackgroundTasks.Leases;
 /// See docs/internals/state-machine.md.
 /// </remarks>
 /// <param name="context">The node.</param>
+/// <param name="limits">Defines how many leases count as many.</param>
+/// <param name="metrics">Counts renewals and expiries.</param>
 /// <param name="hasSpace">Whether the members have disk space for non-essential entries such as checkpoints.</param>
 /// <param name="admission">Throttles expiries while the key index has little capacity for tombstones.</param>
-internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> hasSpace, WriteAdmission admission) : IBackgroundTask
+internal sealed class LeaseManager(
+    BackgroundTaskContext context, LimitOptions limits, NodeMetrics metrics, Func<bool> hasSpace,
+    WriteAdmission admission) : IBackgroundTask, IAdmissionCheck
 {
     private const int LeasesPerExpiry = 100;
 
@@ -77,7 +83,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
             case StateApplied { Leases: { } changes }:
                 _leases.Apply(changes, context.Now);
                 _checkpointer.Apply(changes);
-                context.Replica.Metrics.Leases = _leases.Count;
+                metrics.Leases = _leases.Count;
                 break;
         }
     }
@@ -95,7 +101,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
 
         // With many leases, a keep-alive that arrives on its usual schedule is "routine": it waits for the next regular heartbeat to
         // confirm the leadership, instead of causing an extra one.
-        request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= context.Replica.Options.Limits.ManyLeases
+        request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= limits.ManyLeases
             && _leases.IsRenewalRegular(id, context.Now);
 
         // Wait while the lease's expiry is in the log (Expiring). Also wait while the log has a checkpoint of its remaining time
@@ -144,7 +150,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
         if (ReadId(request, out var kind) is not { } id) return Rejection.UnknownCommand.At(revision);
         var state = RenewOrFind(kind, id, out var ttlSeconds, out var grantedTtlSeconds);
         if (state is LeaseState.Expiring or LeaseState.Recorded) return null;
-        if (kind == CommandKind.LeaseKeepAlive) context.Replica.Metrics.KeepAlives++;
+        if (kind == CommandKind.LeaseKeepAlive) metrics.KeepAlives++;
         return state == LeaseState.Unknown
             ? Rejection.NoSuchLease.At(revision)
             : new(0, null, revision, LeaseResponses.Encode(id, ttlSeconds, grantedTtlSeconds));
@@ -176,7 +182,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
     private void Expire(ImmutableArray<long> expired) => context.Propose(LeaseRequests.Expire(expired.AsSpan()), isRejected =>
     {
         if (isRejected) _leases.CancelExpiry(expired);
-        else context.Replica.Metrics.LeasesExpired += expired.Length;
+        else metrics.LeasesExpired += expired.Length;
     });
 
     /// <summary>Renews the lease for a keep-alive, and only looks it up for a time-to-live request.</summary>

@@ -16,10 +16,10 @@ internal sealed class CatchUpProbe : IReplyTo
     /// <summary>Null while the read is pending.</summary>
     public bool? HasSucceeded { get; private set; }
 
-    public static CatchUpProbe Start(BackgroundTaskContext context)
+    public static CatchUpProbe Start(BackgroundTaskContext context, TimeSpan electionTimeout)
     {
         var probe = new CatchUpProbe();
-        var timeout = TimeoutInElectionTimeouts * context.Replica.Options.Election.Timeout;
+        var timeout = TimeoutInElectionTimeouts * electionTimeout;
         context.Tell(new Request(RequestKind.Query, Consistency.Linearizable, ReadOnlyMemory<byte>.Empty, timeout, probe));
         return probe;
     }

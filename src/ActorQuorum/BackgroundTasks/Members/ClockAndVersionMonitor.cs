@@ -9,7 +9,7 @@ namespace ActorQuorum.BackgroundTasks.Members;
 /// A background task that reports a problem to the operator when another member's clock is skewed, or when a rolling upgrade is unfinished.
 /// Each member's version and clock time are piggybacked on its periodic <see cref="DiskLimit"/> message.
 /// </summary>
-internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context, MemberHealth health, ProblemRegistry problems) : IBackgroundTask
 {
     public const string ClockRemedy =
         "Synchronize the clocks, for example with NTP. Certificates and log timestamps depend on them, but the data does not.";
@@ -21,7 +21,6 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    private readonly Replica _replica = context.Replica;
     private readonly Dictionary<MemberId, (string Version, long AheadMs)> _reports = [];
     private TimeSpan _lastLeaderlessAt = context.Now;
     private TimeSpan _nextCheck;
@@ -38,15 +37,14 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
 
     public void Tick()
     {
-        var problems = _replica.View.Problems;
-        if (context.Core.Leader.IsNone || _replica.View.Starting is not null) _lastLeaderlessAt = context.Now;
+        if (context.Core.Leader.IsNone || context.Replica.Starting is not null) _lastLeaderlessAt = context.Now;
         if (context.Now < _nextCheck && problems.Find(ProblemKind.UpgradeUnfinished) is null) return;
         _nextCheck = context.Now + s_period;
         problems.SetOrClear(ProblemKind.ClocksDiffer, DescribeClockSkew(), ClockRemedy);
-        if (_replica.View.Members.FirstOrDefault(member => IsOutdated(member.Id)) is { } outdated)
+        if (context.Replica.Members.FirstOrDefault(member => IsOutdated(member.Id)) is { } outdated)
         {
             problems.Set(new(
-                ProblemKind.UpgradeUnfinished, $"{outdated.Name} runs a release that is too old to run beside {_replica.Name}.",
+                ProblemKind.UpgradeUnfinished, $"{outdated.Name} runs a release that is too old to run beside {context.Name}.",
                 "Stop all members, and start them all with the newer release (docs/operate/upgrade.md)."));
             return;
         }
@@ -56,14 +54,14 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
             "Finish the upgrade (docs/operate/upgrade.md). The feature level rises when all members run the new release.");
     }
 
-    private bool IsOutdated(MemberId member) => member != _replica.Self && _replica.GetSupportedLevel(member) < FeatureLevel.Previous;
+    private bool IsOutdated(MemberId member) => member != context.Self && health.GetSupportedLevel(member) < FeatureLevel.Previous;
 
     private string? DescribeClockSkew()
     {
         foreach (var (member, (_, aheadMs)) in _reports)
         {
             if (aheadMs <= MaxClockDifference.TotalMilliseconds) continue;
-            return $"The clock of {_replica.NameOf(member)} is at least {aheadMs / 1000} s ahead of the clock of {_replica.Name}.";
+            return $"The clock of {context.NameOf(member)} is at least {aheadMs / 1000} s ahead of the clock of {context.Name}.";
         }
 
         return null;
@@ -72,10 +70,10 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
     private string? DescribeUnfinishedUpgrade()
     {
         var level = context.State.View.Level;
-        var supported = _replica.GetSupportedLevel(_replica.Self);
-        foreach (var member in _replica.View.Members)
+        var supported = health.GetSupportedLevel(context.Self);
+        foreach (var member in context.Replica.Members)
         {
-            var memberLevel = _replica.GetSupportedLevel(member.Id);
+            var memberLevel = health.GetSupportedLevel(member.Id);
             if (memberLevel < level)
                 return $"{member.Name} runs a release that is too old for this cluster, which is at feature level {level}.";
             var version = _reports.TryGetValue(member.Id, out var report) ? report.Version : ProductVersion.Text;
@@ -83,7 +81,7 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
             // The member may not have reported its version yet, but a lower feature level already shows that the release differs.
             if (memberLevel < supported) version = "an earlier release";
             if (version != ProductVersion.Text)
-                return $"The versions differ: {ProductVersion.Text} on {_replica.Name}, "
+                return $"The versions differ: {ProductVersion.Text} on {context.Name}, "
                     + $"and {PeerMessageValidator.Sanitize(version)} on {member.Name}.";
         }
 

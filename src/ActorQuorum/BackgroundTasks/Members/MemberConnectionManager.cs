@@ -1,23 +1,25 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.BackgroundTasks.Members;
 
 /// <summary>
 /// The background task that opens and closes this node's peer connections as members are added to or removed from the Raft configuration.
 /// </summary>
-internal sealed class MemberConnectionManager(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class MemberConnectionManager(
+    BackgroundTaskContext context, NodeOptions options, IPeers peers, NodeMetrics metrics, ILogger logger) : IBackgroundTask
 {
     /// <summary>How long the connection to a removed member stays open, so that it receives the last messages.</summary>
     private static readonly TimeSpan s_disconnectDelay = TimeSpan.FromSeconds(1);
 
-    private readonly Replica _replica = context.Replica;
     private readonly MemberAddressLogger _addresses =
-        new(context.Replica.Logger, context.Replica.Options, context.Replica.Self, context.Replica.View);
+        new(logger, options, context.Self, context.Replica);
     private readonly SortedDictionary<MemberId, TimeSpan> _pendingDisconnects = [];
-    private SortedSet<MemberId> _connected = [.. context.MemberIds.Where(id => id != context.Replica.Self)];
+    private SortedSet<MemberId> _connected = [.. context.MemberIds.Where(id => id != context.Self)];
 
     public void Tick()
     {
@@ -27,7 +29,7 @@ internal sealed class MemberConnectionManager(BackgroundTaskContext context) : I
             // A removed leader stays connected for as long as it still leads.
             if (context.Now < due || peer == context.Core.Leader) continue;
             _pendingDisconnects.Remove(peer);
-            _replica.Peers.Disconnect(peer);
+            peers.Disconnect(peer);
         }
     }
 
@@ -35,7 +37,7 @@ internal sealed class MemberConnectionManager(BackgroundTaskContext context) : I
     {
         if (message is ConfigurationInUse inUse) _addresses.Check(inUse);
         if (message is ConfigurationInUse { Latest.Members.IsEmpty: false } configuration) Connect(configuration);
-        else if (message is PeerLost(var peer) && _replica.Metrics.FindPeer(peer) is { } metrics) metrics.ConnectionsLost++;
+        else if (message is PeerLost(var peer) && metrics.FindPeer(peer) is { } peerMetrics) peerMetrics.ConnectionsLost++;
     }
 
     /// <summary>
@@ -47,11 +49,11 @@ internal sealed class MemberConnectionManager(BackgroundTaskContext context) : I
         var peersToKeep = new SortedSet<MemberId>();
         foreach (var member in configuration.Latest.Members.Concat(configuration.Departing))
         {
-            if (member.Id == _replica.Self) continue;
+            if (member.Id == context.Self) continue;
             peersToKeep.Add(member.Id);
-            var known = _replica.View.ToMemberInfo(member);
-            if (known.PeerAddress.Length > 0) _replica.Peers.Connect(member.Id, new PeerAddress(known.Name, known.PeerAddress));
-            _replica.Metrics.AddPeer(member.Id, known.Name);
+            var known = context.Replica.ToMemberInfo(member);
+            if (known.PeerAddress.Length > 0) peers.Connect(member.Id, new PeerAddress(known.Name, known.PeerAddress));
+            metrics.AddPeer(member.Id, known.Name);
             _pendingDisconnects.Remove(member.Id);
         }
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
@@ -21,7 +23,9 @@ internal sealed record MeasureSpace;
 /// for example for the status web page, and it responds to their polls. It also pushes this node's summary to them while the node has
 /// problems (conditions reported to the operator), so that every member can show them. This works on any node, even without a leader.
 /// </summary>
-internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class MemberStatusPoller(
+    BackgroundTaskContext context, MemberHealth health, ValueStore? valueStore, DiskSpaceMonitor? diskSpace, IPeers peers,
+    RevisionCheck revisions, ProblemRegistry problems, NodeMetrics metrics) : IBackgroundTask
 {
     /// <summary>The maximum number of concurrent polls. Each open web page has at most one in progress.</summary>
     private const int MaxPolls = 16;
@@ -32,10 +36,9 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
     /// <summary>How long a member's problems are shown after its last report.</summary>
     private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
 
-    private readonly Replica _replica = context.Replica;
     private readonly List<PendingStatusPoll> _polls = [];
-    private readonly ElectionHistory _elections = new(context.Replica.Self);
-    private readonly QuotaWarnings _quotas = new(context.Replica);
+    private readonly ElectionHistory _elections = new(context.Self);
+    private readonly QuotaWarnings _quotas = new(context.Replica, problems);
     private readonly Dictionary<MemberId, TimeSpan> _reportedAt = [];
     private long _lastPollNumber;
     private TimeSpan _nextReportAt;
@@ -45,15 +48,15 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
     public void Tick()
     {
         CompletePolls();
-        if (context.Now < _nextReportAt && _replica.View.Problems.ChangeCount == _reportedChanges) return;
-        _reportedChanges = _replica.View.Problems.ChangeCount;
+        if (context.Now < _nextReportAt && problems.ChangeCount == _reportedChanges) return;
+        _reportedChanges = problems.ChangeCount;
         _nextReportAt = context.Now + s_reportPeriod;
-        _replica.View.RecentFlushes.Advance(_replica.Metrics.FsyncSeconds, context.Now);
+        context.Replica.RecentFlushes.Advance(metrics.FsyncSeconds, context.Now);
         _quotas.Update();
         ReportProblems();
         foreach (var (member, reportedAt) in _reportedAt)
             if ((context.Now - reportedAt > s_reportLifetime || !context.MemberIds.Contains(member)) && _reportedAt.Remove(member))
-                _replica.View.Problems.SetReported(member, []);
+                problems.SetReported(member, []);
     }
 
     public void Handle(object message)
@@ -62,7 +65,7 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
         {
             case RoleChange change: _elections.Add(change, context.Now); break;
             case PollMemberStatus(var onCompleted): Begin(onCompleted); break;
-            case FromPeer(var from, SummaryRequest(var number)): _replica.Peers.Send(from, new SummaryReply(number, Summarize())); break;
+            case FromPeer(var from, SummaryRequest(var number)): peers.Send(from, new SummaryReply(number, Summarize())); break;
             case FromPeer(var from, SummaryReply reply): OnReply(from, reply); break;
         }
     }
@@ -70,15 +73,15 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
     private void Begin(Action<ClusterStatusPoll> onCompleted)
     {
         var poll = new PendingStatusPoll(++_lastPollNumber, context.Now + s_timeout, members => onCompleted(new(members)));
-        foreach (var member in _replica.View.Members)
+        foreach (var member in context.Replica.Members)
         {
             // Do not query disconnected members. The transport reconnects to them on its own.
-            var isSelf = member.Id == _replica.Self;
-            var isConnected = isSelf || _replica.Peers.GetConnectionStatus(member.Id).IsConnected;
+            var isSelf = member.Id == context.Self;
+            var isConnected = isSelf || peers.GetConnectionStatus(member.Id).IsConnected;
             var isPolled = !isSelf && isConnected && _polls.Count < MaxPolls
-                && _replica.Peers.Send(member.Id, new SummaryRequest(poll.Number));
+                && peers.Send(member.Id, new SummaryRequest(poll.Number));
             poll.Add(
-                new(member, isConnected, isSelf ? Summarize() : null) { SupportedLevel = _replica.GetSupportedLevel(member.Id) }, isPolled);
+                new(member, isConnected, isSelf ? Summarize() : null) { SupportedLevel = health.GetSupportedLevel(member.Id) }, isPolled);
         }
 
         if (!poll.TryComplete(context.Now)) _polls.Add(poll);
@@ -89,7 +92,7 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
         _polls.Find(poll => poll.Number == reply.Number)?.AddReply(from, reply.Summary);
         CompletePolls();
         if (!reply.Summary.Problems.IsEmpty) _reportedAt[from] = context.Now;
-        _replica.View.Problems.SetReported(from, [.. reply.Summary.Problems.Select(problem => problem with { Member = from })]);
+        problems.SetReported(from, [.. reply.Summary.Problems.Select(problem => problem with { Member = from })]);
 
         // The sender's disk is full, so measure this node's disk too: the two may share a disk, or be filled by the same application. If
         // this one is also full, the sender must learn that before it sends its clients here.
@@ -105,22 +108,22 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
     private void ReportProblems()
     {
         var hadProblems = _hadProblems;
-        _hadProblems = _replica.View.Problems.KindsOf(_replica.Self).Any();
-        if ((!hadProblems && !_hadProblems) || _replica.View.IsDetached) return;
+        _hadProblems = problems.KindsOf(context.Self).Any();
+        if ((!hadProblems && !_hadProblems) || context.Replica.IsDetached) return;
 
         // Number 0 matches no poll, so the reply counts as unsolicited.
         var report = new SummaryReply(0, Summarize());
-        foreach (var member in _replica.View.Members)
-            if (member.Id != _replica.Self && _replica.Peers.GetConnectionStatus(member.Id).IsConnected)
-                _replica.Peers.Send(member.Id, report);
+        foreach (var member in context.Replica.Members)
+            if (member.Id != context.Self && peers.GetConnectionStatus(member.Id).IsConnected)
+                peers.Send(member.Id, report);
     }
 
     private PeerSummary Summarize()
     {
         // An idle node does not measure its free space, so request a measurement for the next summary.
         context.Tell(new MeasureSpace());
-        var (state, core) = (context.State, _replica.View.Core);
-        var (corrupt, repaired) = _replica.View.Values?.RepairQueue.Totals ?? default;
+        var (state, core) = (context.State, context.Replica.Core);
+        var (corrupt, repaired) = valueStore?.RepairQueue.Totals ?? default;
         return new()
         {
             Version = ProductVersion.Text,
@@ -131,21 +134,21 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
             HealthIssue = core.HealthIssue,
             CommitIndex = Math.Max(core.CommitIndex, state.AppliedIndex),
             AppliedIndex = state.AppliedIndex,
-            Revision = _replica.Revisions.Find(state.AppliedIndex),
+            Revision = revisions.Find(state.AppliedIndex),
             Uptime = context.Now,
-            FreeBytes = _replica.Disk?.FreeBytes,
+            FreeBytes = diskSpace?.FreeBytes,
             StateSizeBytes = state.SizeBytes,
             StateQuotaBytes = state.QuotaBytes,
             ValueBytes = state.StoreBytes - state.SizeBytes,
             DiskQuotaBytes = state.DiskQuotaBytes == long.MaxValue ? 0 : state.DiskQuotaBytes,
             CorruptValues = corrupt,
             RepairedValues = repaired,
-            PurgedRevision = _replica.View.PurgedRevision,
-            Requests = _replica.Metrics.Requests,
-            WriteDurations = _replica.Metrics.ProposalSeconds.Counts,
-            FlushDurations = _replica.Metrics.FsyncSeconds.Counts,
+            PurgedRevision = context.Replica.PurgedRevision,
+            Requests = metrics.Requests,
+            WriteDurations = metrics.ProposalSeconds.Counts,
+            FlushDurations = metrics.FsyncSeconds.Counts,
             Elections = _elections.RecordsAt(context.Now),
-            Problems = [.. _replica.View.Status.GetOwnProblems().Take(PeerSummary.MaxProblems)],
+            Problems = [.. context.Replica.Status.GetOwnProblems().Take(PeerSummary.MaxProblems)],
         };
     }
 }

@@ -1,7 +1,8 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.Requests;
 
 namespace ActorQuorum.BackgroundTasks.Members;
 
@@ -18,7 +19,9 @@ namespace ActorQuorum.BackgroundTasks.Members;
 /// <item>When the cause ends, the member serves clients again after a <see cref="CatchUpProbe"/> has shown that it is up to date.</item>
 /// </list>
 /// </remarks>
-internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class UnhealthyMemberDrainer(
+    BackgroundTaskContext context, ElectionOptions electionOptions, MemberHealth health, ServiceStatus serviceStatus,
+    DiskSpaceMonitor? diskSpace, ProblemRegistry problems) : IBackgroundTask
 {
     /// <summary>
     /// How long a member must be unhealthy before it transfers leadership or is drained. If the other members have the same fault, they
@@ -30,7 +33,6 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
 
     private const int MaxDoublings = 5;
 
-    private readonly Replica _replica = context.Replica;
     private TimeSpan? _unhealthySince;
     private TimeSpan? _lowOnSpaceSince;
     private TimeSpan _nextTransferAt;
@@ -42,48 +44,34 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
     public void Tick()
     {
         if (!context.IsLeading) _attempts = 0;
-        var problems = _replica.View.Problems;
-        var cutOff = CheckCutOff();
-        var cause = problems.DrainCause ?? cutOff;
+        var isCutOff = CheckCutOff();
+        var cause = health.DrainCause ?? (isCutOff ? ProblemKind.NoLeader : null);
         _unhealthySince = cause is null ? null : _unhealthySince ?? context.Now;
         var isDue = context.Now - _unhealthySince >= s_delay;
-        if (isDue) TryTransferLeadership(_replica.IsHealthy);
+        if (isDue) TryTransferLeadership(health.IsHealthy);
 
         // Also transfer leadership if this leader is merely low on disk space. As the leader it would reject journal events and compact the
         // whole cluster's history early, whereas as a follower it does no harm.
-        _lowOnSpaceSince = _replica.Disk is { IsNearReserve: true } ? _lowOnSpaceSince ?? context.Now : null;
-        if (context.Now - _lowOnSpaceSince >= s_delay) TryTransferLeadership(_replica.IsPeerWithFreeSpace);
+        _lowOnSpaceSince = diskSpace is { IsNearReserve: true } ? _lowOnSpaceSince ?? context.Now : null;
+        if (context.Now - _lowOnSpaceSince >= s_delay) TryTransferLeadership(health.IsPeerWithFreeSpace);
 
-        var shouldDrain = isDue && (_replica.HasHealthyQuorumWithout(_replica.Self)
-            || ((cutOff is not null || problems.All.Any(problem => problem.Kind.MakesStale())) && _replica.CanOthersServe()));
+        var shouldDrain = isDue && (health.HasHealthyQuorumWithout(context.Self)
+            || ((isCutOff || health.MissesChanges) && health.CanOthersServe()));
 
-        // A member that is drained (it has the problem Withdrawn) stays drained after the cause has ended, until it has caught up.
-        var isCatchingUp = !shouldDrain && problems.Find(ProblemKind.Withdrawn) is not null && _replica.CanOthersServe() && !HasCaughtUp();
+        // A member stays drained after the cause has ended, until it has caught up.
+        var isCatchingUp = !shouldDrain && serviceStatus.DrainNotice is not null && health.CanOthersServe() && !HasCaughtUp();
         if (!isCatchingUp) _probe = null;
-        if (shouldDrain || isCatchingUp) problems.Set(Describe(cause));
-        else problems.Clear(ProblemKind.Withdrawn);
+        serviceStatus.DrainNotice = shouldDrain || isCatchingUp ? Describe(cause) : null;
+        problems.SetOrClear(ProblemKind.Withdrawn, serviceStatus.DrainNotice);
     }
 
     /// <summary>
-    /// Rejects this node's own callers' writes while the node is stuck and could not complete them. Being drained is not enough for a
-    /// rejection, because an application that embeds this node cannot fail over to another member.
+    /// Returns whether only this member lacks a leader, so that the cluster moves on without it. Only the other members know that, so they
+    /// are polled meanwhile.
     /// </summary>
-    public Hold? Admit(Request request)
+    private bool CheckCutOff()
     {
-        if (request is not { Kind: RequestKind.Command, IsForwarded: false } || _replica.ExplainWhyStuck() is not { } reason) return null;
-
-        // NoLeader makes a remote client, whose call was already in flight, fail over to another member.
-        return new(QuorumError.NoLeader, reason, CanWait: false);
-    }
-
-    /// <summary>
-    /// Returns the problem <see cref="ProblemKind.NoLeader"/> if it is this member's alone, so that the cluster moves on without it. Only
-    /// the other members know that, so they are polled while the problem lasts.
-    /// </summary>
-    private NodeProblem? CheckCutOff()
-    {
-        var noLeader = _replica.View.Problems.Find(ProblemKind.NoLeader);
-        if (noLeader is null) _doOthersHaveLeader = false;
+        if (!serviceStatus.IsLeaderlessWithQuorum) _doOthersHaveLeader = false;
         else if (context.Now >= _nextPollAt)
         {
             _nextPollAt = context.Now + s_pollPeriod;
@@ -91,22 +79,22 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
                 poll => _doOthersHaveLeader = poll.Members.Any(member => member.Summary is { Leader.IsNone: false })));
         }
 
-        return _doOthersHaveLeader ? noLeader : null;
+        return _doOthersHaveLeader;
     }
 
     private bool HasCaughtUp()
     {
-        if (_probe is null or { HasSucceeded: false }) _probe = CatchUpProbe.Start(context);
+        if (_probe is null or { HasSucceeded: false }) _probe = CatchUpProbe.Start(context, electionOptions.Timeout);
         return _probe.HasSucceeded == true;
     }
 
-    private NodeProblem Describe(NodeProblem? cause)
+    private NodeProblem Describe(ProblemKind? cause)
     {
-        var drained = $"{_replica.Name} is drained: it sends its clients to the other members";
+        var drained = $"{context.Name} is drained: it sends its clients to the other members";
         return cause is null
             ? new(ProblemKind.Withdrawn, $"{drained} until it has caught up with a leader.", "Wait, and start any member that is down.")
             : new(
-                ProblemKind.Withdrawn, $"{drained}, because it has the problem {cause.Kind.ToName()}.",
+                ProblemKind.Withdrawn, $"{drained}, because it has the problem {cause.Value.ToName()}.",
                 "Resolve that problem. The member then serves clients again automatically.");
     }
 
@@ -114,11 +102,11 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
     private void TryTransferLeadership(Func<MemberId, bool> isEligible)
     {
         if (!context.IsLeading || context.Now < _nextTransferAt) return;
-        var successors = _replica.GetVoters().Where(isEligible).ToList();
+        var successors = context.Replica.Voters.Where(isEligible).ToList();
         if (successors.Count == 0) return;
 
         // Wait 3, 6, 12 and so on election timeouts between attempts.
-        _nextTransferAt = context.Now + ((3 << Math.Min(_attempts, MaxDoublings)) * _replica.Options.Election.Timeout);
+        _nextTransferAt = context.Now + ((3 << Math.Min(_attempts, MaxDoublings)) * electionOptions.Timeout);
         context.Tell(new HandOver(successors[_attempts++ % successors.Count]));
     }
 }

@@ -20,12 +20,11 @@ namespace ActorQuorum.BackgroundTasks.Upgrades;
 /// <item>A rolling upgrade ends when all members support a higher level. Until then, commands that need it are delayed or rejected.</item>
 /// </list>
 /// </remarks>
-internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class FeatureLevelRollout(
+    BackgroundTaskContext context, MemberHealth health, CommandSet commands, ILogger logger) : IBackgroundTask, IAdmissionCheck
 {
     private static readonly Hold s_awaitsFirstRaise = new(QuorumError.NoLeader, null, CanWait: true);
 
-    private readonly Replica _replica = context.Replica;
-    private readonly CommandSet _commands = context.Replica.Store.Commands;
     private readonly HashSet<MemberId> _loggedAsOlder = [];
     private (long Term, int Level) _proposed;
     private int _loggedLevel = FeatureLevel.Initial;
@@ -34,18 +33,18 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     private int Level => context.State.View.Level;
 
     /// <summary>Whether the cluster has reached the highest level of this release. If so, nothing is left to do.</summary>
-    private bool IsComplete => Level >= _commands.SupportedLevel;
+    private bool IsComplete => Level >= commands.SupportedLevel;
 
     /// <summary>
     /// Whether this follower has applied all that its leader has committed, and that leader runs the previous release, which raises the
     /// level only while all members are up.
     /// </summary>
-    private bool IsCurrentWithOlderLeader => _replica.GetSupportedLevel(context.Core.Leader) < _commands.SupportedLevel
-        && context.State.AppliedTerm == context.Core.Term && context.State.AppliedIndex >= _replica.View.Core.CommitIndex;
+    private bool IsCurrentWithOlderLeader => health.GetSupportedLevel(context.Core.Leader) < commands.SupportedLevel
+        && context.State.AppliedTerm == context.Core.Term && context.State.AppliedIndex >= context.Replica.Core.CommitIndex;
 
     public void Tick()
     {
-        if (Level > _loggedLevel) _replica.Logger.LogInformation("{Node} uses feature level {Level}", _replica.Name, _loggedLevel = Level);
+        if (Level > _loggedLevel) logger.LogInformation("{Node} uses feature level {Level}", context.Name, _loggedLevel = Level);
         if (Level < FeatureLevel.Previous && _warnedInTerm != context.Core.Term && IsCurrentWithOlderLeader) WarnOfLowLevel();
         Raise();
     }
@@ -63,12 +62,12 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     public Hold? Admit(Request request)
     {
         // The router rejects the requests of a removed member at once, unless that member still leads.
-        if (IsComplete || request.Kind == RequestKind.Change || (_replica.View.IsDetached && !context.IsLeading)) return null;
+        if (IsComplete || request.Kind == RequestKind.Change || (context.Replica.IsDetached && !context.IsLeading)) return null;
 
         // A command that discards lost values (corrupt on every member) cannot wait, because a lost value can block the replay.
         var isCommand = request.Kind == RequestKind.Command;
         if (Level < FeatureLevel.Previous && !(isCommand && DiscardValuesCommand.Is(request.Payload.Span))) return s_awaitsFirstRaise;
-        var needed = isCommand ? _commands.GetLevel(request.Payload) : FeatureLevel.Initial;
+        var needed = isCommand ? commands.GetLevel(request.Payload) : FeatureLevel.Initial;
         return needed <= Level ? null : CreateHold(needed);
     }
 
@@ -79,25 +78,25 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     private Hold CreateHold(int needed)
     {
         // The supported level is null for a member that is not connected, which also counts as lacking.
-        MemberId[] lacking = [.. context.MemberIds.Where(member => !(_replica.GetSupportedLevel(member) >= needed))];
+        MemberId[] lacking = [.. context.MemberIds.Where(member => !(health.GetSupportedLevel(member) >= needed))];
         var advice = lacking.Length > 0
-            ? $"run a release that supports it on {string.Join(", ", lacking.Select(_replica.NameOf))}"
+            ? $"run a release that supports it on {string.Join(", ", lacking.Select(context.NameOf))}"
             : "retry when the level has risen";
         return new(
             QuorumError.UpgradeNeeded, $"the request needs feature level {needed}, but the cluster is at level {Level}; {advice}",
-            CanWait: lacking.All(member => _replica.GetSupportedLevel(member) is null));
+            CanWait: lacking.All(member => health.GetSupportedLevel(member) is null));
     }
 
     private void Raise()
     {
         if (!context.IsCaughtUp || IsComplete) return;
-        var level = _commands.SupportedLevel;
+        var level = commands.SupportedLevel;
         foreach (var member in context.MemberIds)
         {
             // A member that cannot be reached may come back with the previous release. An even older one is rejected, and must not keep
             // the others from serving.
-            var supported = _replica.GetSupportedLevel(member);
-            if (supported < _commands.SupportedLevel && _loggedAsOlder.Add(member)) LogOlder(member, supported.Value);
+            var supported = health.GetSupportedLevel(member);
+            if (supported < commands.SupportedLevel && _loggedAsOlder.Add(member)) LogOlder(member, supported.Value);
             level = Math.Min(level, Math.Max(supported ?? 0, FeatureLevel.Previous));
         }
 
@@ -110,13 +109,13 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     private void WarnOfLowLevel()
     {
         _warnedInTerm = context.Core.Term;
-        _replica.Logger.LogWarning(
+        logger.LogWarning(
             "{Node} serves no clients, because the cluster is at feature level {Level}, below {Needed}. Upgrade the leader {Leader}, "
             + "or start the members that are down with the leader's release",
-            _replica.Name, Level, FeatureLevel.Previous, _replica.NameOf(context.Core.Leader));
+            context.Name, Level, FeatureLevel.Previous, context.NameOf(context.Core.Leader));
     }
 
-    private void LogOlder(MemberId member, int level) => _replica.Logger.LogInformation(
+    private void LogOlder(MemberId member, int level) => logger.LogInformation(
         "{Member} supports only feature level {Level}. Upgrade it, so that the cluster can use level {Supported}",
-        _replica.NameOf(member), level, _commands.SupportedLevel);
+        context.NameOf(member), level, commands.SupportedLevel);
 }

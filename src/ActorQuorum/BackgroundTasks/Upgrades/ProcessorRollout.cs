@@ -1,7 +1,10 @@
+using System.Collections.Immutable;
+using ActorQuorum.Configuration;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Processors;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.BackgroundTasks.Upgrades;
 
@@ -9,21 +12,23 @@ namespace ActorQuorum.BackgroundTasks.Upgrades;
 /// The background task that makes deploying processors (user-defined command handlers) safe. The leader admits a processor's command only
 /// if every reachable member has that processor, and each member responds to the leader's polls with its list.
 /// </summary>
-internal sealed class ProcessorRollout(BackgroundTaskContext context) : IBackgroundTask
+internal sealed class ProcessorRollout(
+    BackgroundTaskContext context, ElectionOptions electionOptions, ImmutableArray<string> processorNames, IPeers peers,
+    ILogger logger) : IBackgroundTask, IAdmissionCheck
 {
     private readonly ProcessorAvailability _availability = new(
-        context.Replica.Store.Processors, context.Replica.Options.Election.Timeout,
-        (to, number) => context.Replica.Peers.Send(to, new ProcessorsRequest(number)), context.Replica.FirstRequestId,
-        context.Replica.Logger, context.Replica.Name, context.Replica.NameOf);
+        processorNames, electionOptions.Timeout,
+        (to, number) => peers.Send(to, new ProcessorsRequest(number)), context.Replica.FirstRequestId,
+        logger, context.Name, context.NameOf);
 
     public void Handle(object message)
     {
         if (message is FromPeer(var sender, ProcessorsRequest(var number)))
-            context.Replica.Peers.Send(sender, new ProcessorsReply(number, context.Replica.Store.Processors));
+            peers.Send(sender, new ProcessorsReply(number, processorNames));
         if (!context.IsLeading) return;
         switch (message)
         {
-            case Elected: _availability.Begin(context.MemberIds.Where(id => id != context.Replica.Self), context.Now); break;
+            case Elected: _availability.Begin(context.MemberIds.Where(id => id != context.Self), context.Now); break;
             case MemberResponded(var member): _availability.RecordContact(member, context.Now); break;
             case PeerLost(var member): _availability.RecordDisconnect(member, context.Now); break;
             case FromPeer(var from, ProcessorsReply reply): _availability.RecordProcessors(from, reply.Number, reply.Names); break;

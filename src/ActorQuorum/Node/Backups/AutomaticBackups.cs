@@ -92,9 +92,9 @@ internal sealed class AutomaticBackups
 
     /// <summary>Starts the backup loop.</summary>
     /// <param name="export">Returns a snapshot with all writes that the cluster has acknowledged so far.</param>
-    /// <param name="getReplica">Returns the node's current replica, which an internal restart replaces.</param>
-    public void Start(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica) =>
-        _running = Task.Run(() => RunAsync(export, getReplica));
+    /// <param name="getSource">Returns the node's current replica, which an internal restart replaces.</param>
+    public void Start(Func<CancellationToken, Task<SnapshotExport>> export, Func<BackupSource> getSource) =>
+        _running = Task.Run(() => RunAsync(export, getSource));
 
     public async Task StopAsync()
     {
@@ -105,14 +105,14 @@ internal sealed class AutomaticBackups
 
     private static TimeSpan Min(TimeSpan first, TimeSpan second) => first < second ? first : second;
 
-    private async Task RunAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
+    private async Task RunAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<BackupSource> getSource)
     {
         // A separate timer reports problems, so that reporting continues while a backup attempt hangs.
-        using var reports = _time.CreateTimer(_ => OnTick(getReplica().View.Problems), null, s_tick, s_tick);
+        using var reports = _time.CreateTimer(_ => OnTick(getSource().Problems), null, s_tick, s_tick);
 
         // Wait for a leader first, so that verifying a large existing backup does not slow down startup.
-        while (getReplica().View.Core.Leader.IsNone) await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
-        await TryAsync(() => ResumeAsync(getReplica().Storage.Incarnation)).ConfigureAwait(false);
+        while (getSource().Replica.Core.Leader.IsNone) await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
+        await TryAsync(() => ResumeAsync(getSource().Replica.Incarnation)).ConfigureAwait(false);
         var retryAt = TimeSpan.Zero;
         var retryDelay = s_firstRetry;
         while (true)
@@ -124,11 +124,11 @@ internal sealed class AutomaticBackups
             var isDue = !(Now - _last?.BegunAt < Period);
 
             // Wait while backing off, while there is nothing to take or deliver, and while the cluster has no leader.
-            if (Now < retryAt || (!isDue && _undelivered is null) || getReplica().View.Core.Leader.IsNone) continue;
-            var isDone = await TryAsync(() => isDue ? TakeAsync(export, getReplica) : RetryAsync(export, getReplica)).ConfigureAwait(false);
+            if (Now < retryAt || (!isDue && _undelivered is null) || getSource().Replica.Core.Leader.IsNone) continue;
+            var isDone = await TryAsync(() => isDue ? TakeAsync(export, getSource) : RetryAsync(export, getSource)).ConfigureAwait(false);
             retryAt = isDone ? Now : Now + Min(retryDelay, Period);
             retryDelay = isDone ? s_firstRetry : Min(2 * retryDelay, s_maxRetry);
-            Report(getReplica().View.Problems);
+            Report(getSource().Problems);
         }
     }
 
@@ -204,15 +204,15 @@ internal sealed class AutomaticBackups
         _last = newest;
     }
 
-    private async Task TakeAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
+    private async Task TakeAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<BackupSource> getSource)
     {
         var begunAt = Now;
-        var replica = getReplica();
+        var replica = getSource().Replica;
 
         // Pruning first frees space if backup.keep was lowered, and detects a hung directory before a snapshot is held.
-        await UseFolderAsync(() => Prune(replica.View.State.View.Revision, replica.Storage.Incarnation)).ConfigureAwait(false);
+        await UseFolderAsync(() => Prune(replica.State.View.Revision, replica.Incarnation)).ConfigureAwait(false);
         using var snapshot = new HeldSnapshot(await export(_stop.Token).ConfigureAwait(false));
-        var backup = await _thread.RunAsync(_folder.Directory, token => Write(snapshot, getReplica(), token)).ConfigureAwait(false);
+        var backup = await _thread.RunAsync(_folder.Directory, token => Write(snapshot, getSource(), token)).ConfigureAwait(false);
         _logger.LogInformation(
             "{Action} {Subject}: {Outcome} (automatic, {Bytes} bytes in {Path})",
             "backup", "all data", "done", snapshot.SizeBytes, backup.Path);
@@ -220,24 +220,24 @@ internal sealed class AutomaticBackups
         _folderState = await UseFolderAsync(() => ScanFolder(taken)).ConfigureAwait(false);
         _last = taken;
         _undelivered = backup;
-        await DeliverAsync(getReplica()).ConfigureAwait(false);
+        await DeliverAsync(getSource().Replica).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Runs <c>backup.command</c> again for the last backup, instead of taking a new backup for each retry, which would fill the command's
     /// archive during an outage. If the failed command had moved or changed the file, a new backup is taken once the command succeeds.
     /// </summary>
-    private async Task RetryAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
+    private async Task RetryAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<BackupSource> getSource)
     {
         var path = _undelivered!.Path;
         var isIntact = await UseFolderAsync(() => BackupWriter.IsIntact(path, _thread.OnProgress)).ConfigureAwait(false);
-        await DeliverAsync(getReplica()).ConfigureAwait(false);
-        if (!isIntact) await TakeAsync(export, getReplica).ConfigureAwait(false);
+        await DeliverAsync(getSource().Replica).ConfigureAwait(false);
+        if (!isIntact) await TakeAsync(export, getSource).ConfigureAwait(false);
     }
 
-    private StoredBackup Write(HeldSnapshot snapshot, Replica replica, CancellationToken cancellationToken)
+    private StoredBackup Write(HeldSnapshot snapshot, BackupSource source, CancellationToken cancellationToken)
     {
-        var backup = _writer.Write(snapshot, replica, cancellationToken);
+        var backup = _writer.Write(snapshot, source.Replica.Incarnation, source.DataDisk, cancellationToken);
         _origins.Add(backup.Incarnation, snapshot.Origin);
         foreach (var error in Prune(backup.Revision, backup.Incarnation))
             _logger.LogWarning("{Node} cannot delete an old backup: {Reason} Delete the file manually.", _options.Name, error);
@@ -257,12 +257,12 @@ internal sealed class AutomaticBackups
     }
 
     /// <summary>Runs <c>backup.command</c>, if there is one, and then deletes the marker file that records a pending delivery.</summary>
-    private async Task DeliverAsync(Replica replica)
+    private async Task DeliverAsync(ReplicaView replica)
     {
         var backup = _undelivered!;
         if (_command is not null)
         {
-            await _command.RunAsync(backup, replica.View.Lineage, _stop.Token).ConfigureAwait(false);
+            await _command.RunAsync(backup, replica.Lineage, _stop.Token).ConfigureAwait(false);
             var isMoved = await UseFolderAsync(() => !File.Exists(backup.Path)).ConfigureAwait(false);
             _last = _last! with { IsMovedByCommand = isMoved };
         }

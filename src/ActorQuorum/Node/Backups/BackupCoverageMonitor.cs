@@ -11,7 +11,7 @@ namespace ActorQuorum.Node.Backups;
 /// the only such member was replaced. Each peer message's header says whether its sender takes backups. A marker file in the data directory
 /// records that some member once did, so a node without a disk reports nothing.
 /// </summary>
-internal sealed class BackupCoverageMonitor(NodeOptions options, Func<Replica> getReplica)
+internal sealed class BackupCoverageMonitor(NodeOptions options, Func<BackupSource> getSource, Func<MemberId, bool?> takesBackups)
 {
     private const string MarkerText = "A member has taken automatic backups. Delete this file if they have ended on purpose.\n";
 
@@ -32,23 +32,23 @@ internal sealed class BackupCoverageMonitor(NodeOptions options, Func<Replica> g
 
     private void Check()
     {
-        var replica = getReplica();
-        var takesBackups = replica.View.Members.Where(member => member.Id != replica.Self)
-            .Select(member => replica.Peers.TakesBackups(member.Id))
+        var (replica, _, problems) = getSource();
+        var coverage = replica.Members.Where(member => member.Id != replica.Self)
+            .Select(member => takesBackups(member.Id))
             .Append(options.Backup.Directory is not null).ToList();
-        var isCovered = takesBackups.Contains(true);
+        var isCovered = coverage.Contains(true);
         if (isCovered && _hasMarker != true)
             _hasMarker = HintFile.TryWrite(new LocalFileSystem(), MarkerPath, MarkerText, isDurable: false);
         if (!isCovered && _hasMarker != false) _hasMarker = File.Exists(MarkerPath);
         if (isCovered || _hasMarker == false)
         {
-            replica.View.Problems.Clear(ProblemKind.BackupsEnded);
+            problems.Clear(ProblemKind.BackupsEnded);
         }
 
         // Report the problem only if every member is known to take no backups (null means unknown), and the cluster has a leader.
-        else if (!takesBackups.Contains(null) && !replica.View.Core.Leader.IsNone)
+        else if (!coverage.Contains(null) && !replica.Core.Leader.IsNone)
         {
-            replica.View.Problems.Set(new(
+            problems.Set(new(
                 ProblemKind.BackupsEnded, $"No member of the cluster of {replica.Name} takes automatic backups any more.",
                 $"Set backup.directory on a member, and restart that member. "
                 + $"If you want no backups, delete {MarkerPath} on {replica.Name}."));

@@ -3,7 +3,6 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.Node.Backups;
@@ -35,16 +34,15 @@ internal sealed class BackupWriter(
 
     /// <summary>Writes and verifies a backup.</summary>
     /// <param name="export">The snapshot. It is released as soon as it is copied.</param>
-    /// <param name="replica">The member that the snapshot is from.</param>
+    /// <param name="incarnation">The ID of the data directory that the snapshot is from.</param>
+    /// <param name="dataDisk">The free space on the disk of that directory.</param>
     /// <param name="cancellationToken">Cancels the copy.</param>
     /// <exception cref="IOException">The disk has too little free space, or the file cannot be written or verified.</exception>
     /// <exception cref="QuorumException">The node cannot supply the rest of the snapshot.</exception>
-    public StoredBackup Write(HeldSnapshot export, Replica replica, CancellationToken cancellationToken)
+    public StoredBackup Write(HeldSnapshot export, ulong incarnation, DiskSpaceMonitor? dataDisk, CancellationToken cancellationToken)
     {
-        var dataDisk = replica.Disk;
         var takenAt = time.GetUtcNow();
         AtomicFile.CreateDirectory(folder.Directory, isPrivate: true);
-        var incarnation = replica.Storage.Incarnation;
         var partPath = folder.GetPartPath(incarnation, takenAt);
         using var file = new AtomicFile(partPath, partPath);
         var sharesDisk = false;

@@ -2,6 +2,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Remoting;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Node.Checks;
@@ -13,9 +14,10 @@ namespace ActorQuorum.Node.Checks;
 internal static class NodeDiagnostics
 {
     public static Examination Collect(
-        Replica replica, IFileSystem files, TimeSpan? backupAge, IEnumerable<CertificateExpiration> certificates)
+        ReplicaView replica, IPeers peers, NodeMetrics metrics, Func<long> getFreeBytes, TimeSpan? backupAge,
+        IEnumerable<CertificateExpiration> certificates)
     {
-        var flushes = replica.View.RecentFlushes.GetCounts(replica.Metrics.FsyncSeconds);
+        var flushes = replica.RecentFlushes.GetCounts(metrics.FsyncSeconds);
         var result = new Examination
         {
             ClockMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),
@@ -27,14 +29,14 @@ internal static class NodeDiagnostics
             Certificates = { certificates.Select(ToWire) },
             Disconnected =
             {
-                replica.View.Members.Where(member => member.Id != replica.Self && !replica.Peers.GetConnectionStatus(member.Id).IsConnected)
+                replica.Members.Where(member => member.Id != replica.Self && !peers.GetConnectionStatus(member.Id).IsConnected)
                     .Select(member => member.Name.Length > 0 ? member.Name : member.Id.ToString()),
             },
         };
         if (backupAge is { } age) result.BackupAgeMs = (long)age.TotalMilliseconds;
         try
         {
-            if (replica.Disk is not null) result.DiskFreeBytes = files.GetFreeBytes(replica.Options.DataDirectory);
+            if (!replica.IsInMemory) result.DiskFreeBytes = getFreeBytes();
             if (FileDescriptorBudget.Process is { IsLimited: true } descriptors)
                 (result.OpenFiles, result.MaxOpenFiles) = (descriptors.Count(), descriptors.Limit);
         }

@@ -28,11 +28,11 @@ internal sealed class RaftActors
     public RaftActors(ActorHost host, Replica replica)
     {
         (Host, Replica) = (host, replica);
-        foreach (var peer in replica.View.Members.Where(member => member.Id != replica.Self)) replica.Metrics.AddPeer(peer.Id, peer.Name);
+        foreach (var peer in View.Members.Where(member => member.Id != View.Self)) replica.Metrics.AddPeer(peer.Id, peer.Name);
         Core = new(replica.ToRaftOptions(host.Time), replica.Storage.Durable, host.Now);
-        replica.View.Core = CoreStatus.From(Core);
-        Pending = new(replica);
-        Handlers = replica.Store.Processors.IsEmpty ? null : new(host, replica);
+        replica.ElectionStatus.Core = CoreStatus.From(Core);
+        Pending = new(replica.View, replica.Options.Limits, replica.Health, replica.Memory, replica.Metrics);
+        Handlers = replica.Store.Processors.IsEmpty ? null : new(host, replica.View, replica.Options, replica.Snapshots, replica.Problems);
         _delay = new(() => host.Node.Tell(_inbox), TimeProvider.System, () => ThreadPool.PendingWorkItemCount > 0);
         host.Node = host.Start("node", () => new NodeActor(host, replica, Pending));
         host.Storage = host.Start("storage", () => new StorageActor(host, replica, Handlers));
@@ -42,7 +42,7 @@ internal sealed class RaftActors
         replica.Store.Watches.OnOpened = host.OnWaiterAdded;
 
         // Start the timer last. The actors send nothing before the first tick, so all actor references are set before they are used.
-        var ticks = new IdleTickSkipper(host, replica, Pending);
+        var ticks = new IdleTickSkipper(host, replica.View, replica.Options.Election, Pending);
         _timer = host.Time.CreateTimer(static ticks => ((IdleTickSkipper)ticks!).OnTimer(), ticks, ticks.Period, ticks.Period);
     }
 
@@ -78,7 +78,7 @@ internal sealed class RaftActors
     public void Cancel(Request request) => Host.Node.Tell(new RequestCancelled(request));
 
     /// <summary>Collects debug information. The StorageActor invokes the callback, unless the node stops first.</summary>
-    public void Inspect(Action<DebugReport> onCompleted) => new Inspection(Host, Replica, onCompleted).Begin();
+    public void Inspect(Action<DebugReport> onCompleted) => new Inspection(Host, Replica.View, Replica.Peers, onCompleted).Begin();
 
     public void PollMembers(Action<ClusterStatusPoll> onCompleted) => Host.Node.Tell(new PollMemberStatus(onCompleted));
 
@@ -90,7 +90,7 @@ internal sealed class RaftActors
     /// </summary>
     public void StopClock()
     {
-        View.IsStopping = true;
+        Replica.LifecycleStatus.IsStopping = true;
         _timer.Dispose();
         ThreadPoolSizer.Process?.ExpectLongWork();
     }

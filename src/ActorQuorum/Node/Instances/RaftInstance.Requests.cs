@@ -49,7 +49,7 @@ internal sealed partial class RaftInstance
         if (!Actors.View.CatchUp.IsComplete) return null;
         var watched = _store.Watches.Source.History.Revision;
         var view = Actors.View.State.View;
-        return view.Revision >= watched && _reason is null && !HasEnded && !Actors.Replica.IsDivergent ? view : null;
+        return view.Revision >= watched && _reason is null && !HasEnded && !Actors.View.IsDivergent ? view : null;
     }
 
     /// <inheritdoc cref="IUrgentQueryHandler.QueryWithoutPool"/>

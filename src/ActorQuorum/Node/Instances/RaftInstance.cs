@@ -145,7 +145,7 @@ internal sealed partial class RaftInstance
                 GetCollectorPauses = GC.GetTotalPauseDuration,
             };
             view = replica.View;
-            Publish(view, services, onRoleChanged);
+            Publish(replica, services, onRoleChanged);
             var isLongReplay = storage.Durable.IsLongReplay();
             var actors = new RaftActors(environment.Actors, replica);
             storage.ForgetCommands();
@@ -166,15 +166,23 @@ internal sealed partial class RaftInstance
         NodeLifetimeServices services, IInstanceEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
         Action onRoleChanged)
     {
-        Publish(actors.View, services, onRoleChanged);
+        Publish(actors.Replica, services, onRoleChanged);
         return new(services, environment, actors, storage, store, new([]));
+    }
+
+    public StartProgress CreateStartProgress()
+    {
+        var replica = Actors.Replica;
+        return new(
+            replica.View, replica.Options.Election, replica.LifecycleStatus, replica.View.Values, replica.Problems, replica.Logger,
+            IsLongReplay);
     }
 
     /// <summary>Stops reporting this node as the leader, and ends role notifications and watches.</summary>
     public void BeginShutdown(ShutdownReason reason)
     {
         _reason = reason;
-        Actors.View.SuppressNotifications();
+        Actors.Replica.ElectionStatus.SuppressNotifications();
         _store.Watches.Stop();
     }
 
@@ -189,20 +197,23 @@ internal sealed partial class RaftInstance
     {
         var state = Actors.View.State;
         _store.ReplaceState(new(new(), state.View.Revision, state.View.Revision, state.View.Auth, state.View.Alarms, state.View.Level));
-        Actors.View.State = state with { View = _store.View };
+        Actors.Replica.StorageStatus.State = state with { View = _store.View };
     }
 
     /// <summary>Connects the status that the actors publish to the node's role readers and role scripts.</summary>
-    private static void Publish(ReplicaView view, NodeLifetimeServices services, Action onRoleChanged)
+    private static void Publish(Replica replica, NodeLifetimeServices services, Action onRoleChanged)
     {
-        view.Origin = services.Origin;
-        view.RemoteAccess = services.RemoteAccess;
+        var view = replica.View;
+        replica.LifecycleStatus.Origin = services.Origin;
+        replica.ElectionStatus.CorePublished += UpdateRemoteAccess;
+        replica.StorageStatus.StatePublished += UpdateRemoteAccess;
+        void UpdateRemoteAccess() => services.RemoteAccess.Update(view, replica.Problems);
         view.RoleChanged += _ => onRoleChanged();
         view.RoleChanged += change =>
             services.Roles.ReportRole(view.RoleAt(change).InCluster(view.MaxMemberCount, services.Options.Election.Timeout));
 
         // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
-        view.MembersChanged += onRoleChanged;
+        replica.ElectionStatus.MembersChanged += onRoleChanged;
     }
 
     private async Task ShutDownCoreAsync(ShutdownReason reason)

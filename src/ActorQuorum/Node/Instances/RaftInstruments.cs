@@ -62,7 +62,8 @@ internal sealed class RaftInstruments : IDisposable
         Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
         Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
         Gauge("actorquorum.voters.spare", "{node}", "Further voter failures that the cluster can tolerate.", () => View.SpareVoters);
-        Gauges("actorquorum.problem", "{problem}", "1 while this node has the problem. Tags: kind.", () => MeasureProblems(View.Problems));
+        Gauges("actorquorum.problem", "{problem}", "1 while this node has the problem. Tags: kind.",
+            () => MeasureProblems(_actors().Replica.Problems));
         Counter(
             "actorquorum.commits", "{entry}", "Entries known to be committed, including those committed before this node started.",
             () => metrics.Commits);

@@ -50,7 +50,7 @@ internal sealed class StartupMonitor
     private async Task RunAsync(RaftInstance instance, TimeProvider time)
     {
         var (view, startedAt) = (instance.Actors.View, time.GetTimestamp());
-        var progress = new StartProgress(instance.Actors.Replica, instance.IsLongReplay);
+        var progress = instance.CreateStartProgress();
         Task<long?>? commitIndexQuery = null;
         try
         {
@@ -71,7 +71,7 @@ internal sealed class StartupMonitor
         }
         finally
         {
-            view.Problems.Clear(ProblemKind.Starting);
+            progress.End();
             _replayed.TrySetResult();
         }
     }

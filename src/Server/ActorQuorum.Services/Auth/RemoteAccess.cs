@@ -66,6 +66,6 @@ internal sealed class RemoteAccess : IDisposable
 
     private void Report(NodeProblem? problem)
     {
-        if (_served?.View is { } view) view.RemoteAccess?.Set(problem, view);
+        _served?.ReportRemoteAccess(problem);
     }
 }

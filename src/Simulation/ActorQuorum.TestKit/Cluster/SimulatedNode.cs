@@ -228,6 +228,10 @@ public sealed partial class SimulatedNode
 
     internal WatchHub Watches => Store.Watches;
 
+    internal DiskSpaceMonitor DiskSpace => Actors!.Replica.Disk!;
+
+    internal LimitOptions Limits => _options.Limits;
+
     private KeyValueStore Store => _store ?? throw new InvalidOperationException($"{Name} is not running");
 
     /// <inheritdoc/>

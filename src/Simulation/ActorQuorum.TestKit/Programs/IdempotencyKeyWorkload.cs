@@ -55,7 +55,7 @@ internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix6
         if (_isStopped || !node.IsRunning) return;
         var value = random.Below(Attempts) == 0 ? "other" : "usual";
         var command = WriteEnvelope.AddKey(StringCommands.Put(StoreKey, value).Span, Encoding.UTF8.GetBytes(write.Key));
-        var knownUntil = write.BeganAt + (node.Actors!.Replica.Options.Limits.IdempotencyKeyTime * GuaranteedLifetimeFraction);
+        var knownUntil = write.BeganAt + (node.Limits.IdempotencyKeyTime * GuaranteedLifetimeFraction);
 
         // For a write, Serializable only turns off the simulator's check that the response has a current revision. A retry would fail that
         // check, because it receives the response of the first attempt.

@@ -117,7 +117,7 @@ internal sealed class DiskAccountingChecks(PressureContext context, PressureFaul
         // files only once their garbage reaches that size.
         if (fileBytes > state.FootprintBytes + (state.View.Keys.Sizes.DiskBytes / 2) + GarbageBytes)
             context.Report(Guarantee, $"{node.Name} counts {state.FootprintBytes} bytes for its store, but the files take {fileBytes}");
-        var diskSpace = node.Actors.Replica.Disk!;
+        var diskSpace = node.DiskSpace;
         if (diskSpace.FreeBytes > freeBytes + UnmeasuredBytes)
             context.Report(Guarantee, $"{node.Name} counts {diskSpace.FreeBytes} free bytes, but its disk had at most {freeBytes}");
         if (diskSpace.LimitBytes > context.Shape.DiskBytes - PressureSettings.ReserveBytes)

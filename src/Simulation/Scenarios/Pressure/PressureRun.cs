@@ -90,7 +90,7 @@ internal sealed class PressureRun
     {
         _diskChecks.WatchForOverflows();
         Cluster.RunUntil(
-            () => Cluster.Nodes.All(node => node.Level == FeatureLevel.Current && node.Actors!.Replica.Disk!.LimitBytes < long.MaxValue),
+            () => Cluster.Nodes.All(node => node.Level == FeatureLevel.Current && node.DiskSpace.LimitBytes < long.MaxValue),
             "every member knows the feature level and the size of its disk", StartSeconds);
         new ServiceProbes(_context, _faults).Start();
         _locks.Start();

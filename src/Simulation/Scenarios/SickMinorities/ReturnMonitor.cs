@@ -29,7 +29,7 @@ internal sealed class ReturnMonitor(SimulatedCluster cluster)
         // A view is a running node's published status. Look for a node that was drained at the last sample (it reported the problem
         // Withdrawn), is serving now, and is still behind.
         var early = views.Find(view => _drained.Contains(view) && view.DrainReason is null && view.State.AppliedIndex < _requiredIndex);
-        _drained = views.FindAll(view => view.Problems.Find(ProblemKind.Withdrawn) is not null);
+        _drained = views.FindAll(view => view.DrainReason?.Kind == ProblemKind.Withdrawn);
         return early is null
             ? null
             : $"{early.NameOf(early.Self)} serves again at index {early.State.AppliedIndex}, but should have reached {_requiredIndex}";

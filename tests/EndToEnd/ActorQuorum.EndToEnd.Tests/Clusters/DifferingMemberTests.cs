@@ -72,7 +72,7 @@ public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
 
         // The members can drain before this put gets its response.
         await Record.ExceptionAsync(() => nodes[2].Store.PutAsync("next", "entry"));
-        await Poll.UntilAsync("all members withdraw", () => nodes.All(node => node.Replica.IsDivergent), () => "");
+        await Poll.UntilAsync("all members withdraw", () => nodes.All(node => node.Replica.View.IsDivergent), () => "");
     }
 
     private string[] Configure(string directory, string checkInterval) =>

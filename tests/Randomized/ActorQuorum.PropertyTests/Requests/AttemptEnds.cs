@@ -22,7 +22,7 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
         attempt.Calls.ForEach(call => call.IsUnderWay = false);
         var kind = attempt.Calls[0].Request.Kind;
         if (kind == RequestKind.Command && random.OneIn(5)) RefuseInStore(attempt);
-        else if (attempt.To != fixture.Node.Self) EndAtPeer(attempt);
+        else if (attempt.To != fixture.Node.View.Self) EndAtPeer(attempt);
         else if (kind == RequestKind.Change) EndChange(attempt.Id, attempt.Calls[0]);
         else if (random.OneIn(3)) RefuseInCore(attempt);
         else if (kind == RequestKind.Query) Confirm(attempt);
@@ -33,7 +33,7 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
     public void SendLateNews(RoutedCall call)
     {
         var attempt = call.Latest!;
-        if (!call.IsUnderWay || attempt.To != fixture.Node.Self)
+        if (!call.IsUnderWay || attempt.To != fixture.Node.View.Self)
         {
             if (random.OneIn(2)) fixture.End(new(attempt.Id, random.Pick(WaitOutcome.Replaced, WaitOutcome.Unknown), 1));
             else fixture.Refuse(attempt.Id, random.OneIn(2));
@@ -59,8 +59,8 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
     {
         if (attempt.AnswersItself && random.OneIn(4))
         {
-            if (fixture.Node.IsDivergent) attempt.Calls.ForEach(call => call.OnAnswerLost());
-            var result = fixture.Node.IsDivergent ? new(0, null, 7, default) : Succeed(attempt, fixture.Applied);
+            if (fixture.Node.View.IsDivergent) attempt.Calls.ForEach(call => call.OnAnswerLost());
+            var result = fixture.Node.View.IsDivergent ? new(0, null, 7, default) : Succeed(attempt, fixture.Applied);
             fixture.Router.OnOwnWriteApplied(new(attempt.Number!.Value.Number, result));
         }
         else if (random.OneIn(3))
@@ -107,7 +107,7 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
             else call.Expected = refusal == Rejection.ResponseLost && attempt.Calls.Count > 1 ? QuorumError.OutcomeUnknown : refusal.Error;
         }
 
-        if (attempt.To == fixture.Node.Self) fixture.End(new(attempt.Id, WaitOutcome.Applied, fixture.Applied, refusal.At(1)));
+        if (attempt.To == fixture.Node.View.Self) fixture.End(new(attempt.Id, WaitOutcome.Applied, fixture.Applied, refusal.At(1)));
         else fixture.Router.OnReply(attempt.To, new(attempt.Id, refusal.At(1), null, null));
     }
 
@@ -132,7 +132,7 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
         if (random.OneIn(4))
         {
             call.Expected = fixture.Node.Store.Revision;
-            fixture.Decide(new([new(id, new([new Voter(fixture.Node.Self, 1)]))], [], null));
+            fixture.Decide(new([new(id, new([new Voter(fixture.Node.View.Self, 1)]))], [], null));
             return;
         }
 

@@ -42,9 +42,10 @@ internal sealed class CommandBatching
         };
         var node = TestReplica.Create(_peers, TestReplica.Options with { Limits = _limits }, seed: 1 << 20);
         node.Store.RaiseLevel(1, FeatureLevel.Current);
-        node.View.State = node.Store.Publish(1, 1);
-        node.View.Core = random.OneIn(2) ? new(Role.Leader, 1, node.Self, 1, 1, true) : new(Role.Follower, 1, new(2), 1, 1, true);
-        _pending = new(node);
+        node.StorageStatus.State = node.Store.Publish(1, 1);
+        node.ElectionStatus.Core =
+            random.OneIn(2) ? new(Role.Leader, 1, node.View.Self, 1, 1, true) : new(Role.Follower, 1, new(2), 1, 1, true);
+        _pending = new(node.View, node.Options.Limits, node.Health, node.Memory, node.Metrics);
         _fixture.Context.Node = _fixture.Context.Start("node", () => new NodeActor(_fixture.Context, node, _pending));
         Post(new ElectionTurn([], [], [], node.View.Core));
     }

@@ -50,7 +50,7 @@ internal sealed class LeaseLifetime(Random random)
         var (lag, pause, tenure) = (random.Pick(1, 4, 12), random.Pick(1, 3, 8), random.Pick(20, 60, 1000));
         for (var tick = random.Next(400); tick > 0; tick--)
         {
-            if (random.OneIn(_fixture.IsLeading ? tenure : 5)) Elect(random.OneIn(2) ? MemberId.None : _fixture.Node.Self);
+            if (random.OneIn(_fixture.IsLeading ? tenure : 5)) Elect(random.OneIn(2) ? MemberId.None : _fixture.Node.View.Self);
             if (random.OneIn(50)) _fixture.HasRoom = !random.OneIn(4);
             if (random.OneIn(pause)) Submit(random.Next(1, 9));
             if (random.OneIn(150)) GrantAndRevokeMany();
@@ -61,7 +61,7 @@ internal sealed class LeaseLifetime(Random random)
     private void AbandonLeases()
     {
         _isRough = false;
-        if (!_fixture.IsLeading) Elect(_fixture.Node.Self);
+        if (!_fixture.IsLeading) Elect(_fixture.Node.View.Self);
         Wait(seconds: 1);
         Assert.DoesNotContain(_calls, call => call.Outcome is null or QuorumError or Call.Read);
         _calls.Clear();
@@ -69,7 +69,7 @@ internal sealed class LeaseLifetime(Random random)
         var changesLeaders = MayRecord && random.OneIn(2);
         for (var tick = 1; tick <= (changesLeaders ? 2 : 1) * LongestTtlSeconds * TicksPerSecond; tick++)
         {
-            if (changesLeaders && tick % 25 == 0) Elect(_fixture.Node.Self);
+            if (changesLeaders && tick % 25 == 0) Elect(_fixture.Node.View.Self);
             Tick();
         }
 
@@ -83,7 +83,7 @@ internal sealed class LeaseLifetime(Random random)
     private void ChangeLeaderOfIdleLease()
     {
         const int TtlSeconds = 40;
-        Elect(_fixture.Node.Self);
+        Elect(_fixture.Node.View.Self);
         var (renewals, idleSeconds) = (random.Next(6), random.Next(32, TtlSeconds));
         _fixture.Router.Accept(new Call(RequestKind.Command, LeaseRequests.Grant(1, TtlSeconds)).Request);
         Tick();
@@ -98,7 +98,7 @@ internal sealed class LeaseLifetime(Random random)
 
         Wait(idleSeconds);
         Check.InRange(LastIndex - grantIndex, 1, idleSeconds);
-        Elect(_fixture.Node.Self);
+        Elect(_fixture.Node.View.Self);
         Wait(TtlSeconds - idleSeconds + ((renewals + idleSeconds) / 4) + 1);
         _promised.ShouldBeEmpty();
     }

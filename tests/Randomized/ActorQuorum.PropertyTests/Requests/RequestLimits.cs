@@ -50,11 +50,11 @@ internal static class RequestLimits
         for (var term = 1; term < 30; term++)
         {
             var (freeBytes, isCaughtUp) = (random.Next(-2 * OvershootBytes, 4 * OvershootBytes), !random.OneIn(4));
-            fixture.Node.View.State = fixture.Node.View.State with
+            fixture.Node.StorageStatus.State = fixture.Node.View.State with
             {
                 QuotaBytes = QuotaBytes, SizeBytes = QuotaBytes - freeBytes, AppliedTerm = isCaughtUp ? term : term - 1,
             };
-            fixture.Elect(random.OneIn(5) ? s_peer : fixture.Node.Self, term);
+            fixture.Elect(random.OneIn(5) ? s_peer : fixture.Node.View.Self, term);
 
             // The entries of an earlier leader can need all that seems free.
             var roomBytes = isCaughtUp ? freeBytes : Math.Min(freeBytes, 0);
@@ -86,7 +86,7 @@ internal static class RequestLimits
         var (count, sizeBytes) = (random.Next(2, 6), random.Next(500, 1500));
         var options = TestReplica.Options with { Limits = new() { PendingRequests = count, PendingSizeBytes = sizeBytes } };
         var fixture = new RouterFixture(FeatureLevel.Current, options);
-        fixture.Elect(fixture.Node.Self);
+        fixture.Elect(fixture.Node.View.Self);
         var members = fixture.Node.View.Members.Count;
         Queue<(long Id, Forward Forward)> open = [];
         for (var id = 1; id < 300; id++)
@@ -117,7 +117,7 @@ internal static class RequestLimits
     private static void CountOwnCommands(Random random)
     {
         var fixture = new RouterFixture(random.Pick(FeatureLevel.Initial, FeatureLevel.Current));
-        fixture.Elect(fixture.Node.Self);
+        fixture.Elect(fixture.Node.View.Self);
         var open = 0;
         var failed = 0L;
         for (var id = 1; id < 200; id++)
@@ -193,19 +193,19 @@ internal static class RequestLimits
     private static void RetryInFullStore(Random random)
     {
         var fixture = new RouterFixture(FeatureLevel.Current) { Hold = new(QuorumError.NoSpace, "full", CanWait: false) };
-        fixture.Elect(fixture.Node.Self);
+        fixture.Elect(fixture.Node.View.Self);
         for (var index = 2; index < 60; index++)
         {
             var put = WriteEnvelope.AddNumber(StringCommands.Put("key", "value").Span, new(5, index, index, 1));
             var (result, isVisible) = (random.OneIn(4) ? null : fixture.Node.Store.Apply(index, put), !random.OneIn(4));
             if (isVisible) fixture.Publish(index);
-            fixture.Node.View.HasDivergedState = random.OneIn(4);
+            fixture.Node.ServiceStatus.HasDivergedState = random.OneIn(4);
             var call = new Call(RequestKind.Command, put);
             var forward = new Forward(index, RequestKind.Command, put, call.Request.Timeout) { CompletesLocally = random.OneIn(2) };
             if (random.OneIn(2)) fixture.Router.Accept(call.Request);
             else fixture.Router.Accept(s_peer, forward);
             fixture.Take<ForwardReply>().ForEach(call.Receive);
-            var isKnown = result is not null && isVisible && !fixture.Node.IsDivergent;
+            var isKnown = result is not null && isVisible && !fixture.Node.View.IsDivergent;
             Check.Equal(isKnown ? (object)result!.Revision : QuorumError.NoSpace, call.Outcome);
         }
 

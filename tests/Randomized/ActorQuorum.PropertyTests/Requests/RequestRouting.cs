@@ -55,9 +55,9 @@ internal sealed class RequestRouting
             case < 11 when call is { IsUnderWay: true }: _ends.End(call.Latest!); break;
             case 11 when call?.Latest is not null: _ends.SendLateNews(call); break;
             case 12 when call?.Latest is not null: _ends.SendLateReply(call, peer); break;
-            case 13: Elect(_random.Pick(MemberId.None, _fixture.Node.Self, _fixture.Node.Self, peer, peer)); break;
+            case 13: Elect(_random.Pick(MemberId.None, _fixture.Node.View.Self, _fixture.Node.View.Self, peer, peer)); break;
             case 14:
-                foreach (var lost in UnderWay(attempt => attempt.To == peer)) lost.OnLeaderLost(_fixture.Node.Self);
+                foreach (var lost in UnderWay(attempt => attempt.To == peer)) lost.OnLeaderLost(_fixture.Node.View.Self);
                 _fixture.Router.OnPeerLost(peer);
                 break;
             case 15 when _random.OneIn(3):
@@ -122,8 +122,8 @@ internal sealed class RequestRouting
     {
         if (leader == _fixture.Leader) return;
         foreach (var call in UnderWay(attempt => !leader.IsNone && attempt.To != leader))
-            if (call.IsQuery ? call.Latest!.To != _fixture.Node.Self : call.IsSafeToRepeat)
-                call.OnLeaderLost(_fixture.Node.Self);
+            if (call.IsQuery ? call.Latest!.To != _fixture.Node.View.Self : call.IsSafeToRepeat)
+                call.OnLeaderLost(_fixture.Node.View.Self);
         _fixture.Elect(leader);
         CheckNoneWaitsNeedlessly();
     }
@@ -131,7 +131,7 @@ internal sealed class RequestRouting
     private void ChangeConditions()
     {
         _fixture.Hold = _random.OneIn(4) ? new(QuorumError.UpgradeNeeded, "held", CanWait: _random.OneIn(2)) : null;
-        _fixture.Node.View.HasDivergedState = _random.OneIn(5);
+        _fixture.Node.ServiceStatus.HasDivergedState = _random.OneIn(5);
         _fixture.Peers.IsUp = !(_hasLinkFaults && _random.OneIn(6));
         _fixture.Peers.IsFull = _hasLinkFaults && _random.OneIn(6);
     }
@@ -200,7 +200,7 @@ internal sealed class RequestRouting
         foreach (var call in _calls.Where(call => !call.IsCancelled))
         {
             if (call.Due is { } due && due.Index <= _fixture.Applied)
-                call.Expected = call.IsQuery && _fixture.Node.IsDivergent ? QuorumError.NoLeader : due.Outcome;
+                call.Expected = call.IsQuery && _fixture.Node.View.IsDivergent ? QuorumError.NoLeader : due.Outcome;
             if (call.IsWaiting && call.Outcome is not null) call.Expected = FindRefusal(call);
             Check.Equal(call.Expected, call.Outcome, call);
         }

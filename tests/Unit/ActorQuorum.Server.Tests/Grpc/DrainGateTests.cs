@@ -1,10 +1,14 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Tests.Auth;
 using ActorQuorum.StateMachine;
 using ActorQuorum.Stores;
 using Google.Protobuf;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Server.Tests.Grpc;
 
@@ -20,7 +24,7 @@ public sealed class DrainGateTests
         await using var fixture = await ServerFixture.OpenAsync();
         using var client = new WireClient(fixture.Server.Address) { UserAgent = agent };
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("key") };
-        var problems = Withdraw(fixture);
+        var replica = Withdraw(fixture);
 
         var refusal = await client.CallAsync(ServerFixture.Put, put);
 
@@ -29,9 +33,9 @@ public sealed class DrainGateTests
         (await client.CallAsync(ServerFixture.Status, new StatusRequest())).Code.ShouldBe(0);
         (await client.CallAsync("/etcdserverpb.Maintenance/Snapshot", new SnapshotRequest())).Message!.ShouldContain("may be stale");
         (await client.CallAsync(ServerFixture.MemberList, new MemberListRequest())).Code.ShouldBe(0);
-        problems.Set(new(ProblemKind.DiskHung, "Hung.", "Wait."));
+        replica.Problems.Set(new(ProblemKind.DiskHung, "Hung.", "Wait."));
         (await client.CallAsync(ServerFixture.MemberList, new MemberListRequest())).Code.ShouldBe(listCode);
-        problems.Clear(ProblemKind.Withdrawn);
+        replica.ServiceStatus.DrainNotice = null;
         (await client.CallAsync(ServerFixture.Put, put)).Code.ShouldBe(0);
     }
 
@@ -77,11 +81,16 @@ public sealed class DrainGateTests
             fixture.Client.CallAsync(Auth + "Authenticate", new AuthenticateRequest { Name = "root", Password = password }).InTime();
     }
 
-    internal static ProblemRegistry Withdraw(ServerFixture fixture)
+    internal static Replica Withdraw(ServerFixture fixture)
     {
         var status = fixture.Node.Status;
-        fixture.Node.View = new(status.ClusterId, status.Self, status.Members, new KeyValueStore().Publish(0, 0));
-        fixture.Node.View.Problems.Set(new(ProblemKind.Withdrawn, "Withdrawn.", "Wait."));
-        return fixture.Node.View.Problems;
+        var identity = new ClusterIdentity(status.ClusterId, status.Self, status.Members);
+        NodeOptions options = new() { Name = "n1", ClusterName = "test", DataDirectory = "", Members = [], Storage = StorageKind.Memory };
+        var store = new KeyValueStore();
+        var storage = LiveStorage.Open(new MemoryFiles(), options, identity, () => 1, store);
+        var replica = new Replica(options, identity, storage, store, peers: null!, _ => NullLogger.Instance);
+        replica.ServiceStatus.DrainNotice = new(ProblemKind.Withdrawn, "Withdrawn.", "Wait.");
+        fixture.Node.View = replica.View;
+        return replica;
     }
 }

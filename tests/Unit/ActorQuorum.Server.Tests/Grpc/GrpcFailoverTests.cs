@@ -25,13 +25,13 @@ public sealed class GrpcFailoverTests
         await using var fixture = await ServerFixture.OpenAsync();
         await using var connection = await ConnectAsync(fixture, s_library, Put(1));
         await ReadAsync(connection, Data);
-        var problems = DrainGateTests.Withdraw(fixture);
+        var replica = DrainGateTests.Withdraw(fixture);
 
         await connection.WriteAsync(Put(3));
 
         (await ReadAsync(connection, GoAway)).ShouldBe([0, 0, 0, 1, 0, 0, 0, 0], "the last stream is 1, without an error");
         (await ReadAsync(connection, Reset)).ShouldBe([0, 0, 0, 7], "stream 3 is refused");
-        problems.Clear(ProblemKind.Withdrawn);
+        replica.ServiceStatus.DrainNotice = null;
         await connection.WriteAsync(Put(5));
         (await ReadAsync(connection, Reset)).ShouldBe([0, 0, 0, 7], "stream 5 is refused");
         (await new QuorumStore(fixture.Node).GetAsync("key"))!.Version.ShouldBe(1);
@@ -67,11 +67,11 @@ public sealed class GrpcFailoverTests
     {
         const string Login = "/etcdserverpb.Auth/Authenticate";
         await using var fixture = await ServerFixture.OpenAsync();
-        var problems = DrainGateTests.Withdraw(fixture);
+        var replica = DrainGateTests.Withdraw(fixture);
         await using var connection = await ConnectAsync(fixture, s_library, Call(1, Login, new AuthenticateRequest()));
         (await ReadAsync(connection, Headers)).ShouldNotBeNull();
 
-        problems.Set(new(ProblemKind.CannotCatchUp, "The disk is full.", "Free some space."));
+        replica.Problems.Set(new(ProblemKind.CannotCatchUp, "The disk is full.", "Free some space."));
         await connection.WriteAsync(Call(3, Login, new AuthenticateRequest()));
 
         (await ReadAsync(connection, GoAway)).ShouldBe([0, 0, 0, 1, 0, 0, 0, 0], "only the first login was processed");

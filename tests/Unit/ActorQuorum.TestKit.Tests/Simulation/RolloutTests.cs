@@ -48,9 +48,9 @@ public sealed class RolloutTests
     {
         var leader = new HandlerCluster().Leader.Actors!.Replica;
         var now = TimeSpan.Zero;
-        var context = new BackgroundTaskContext(leader, () => now += leader.Options.Election.Timeout * 0.6, _ => { });
+        var context = new BackgroundTaskContext(leader.View, () => now += leader.Options.Election.Timeout * 0.6, _ => { });
         context.Update(leader.View.Core);
-        var rollout = new ProcessorRollout(context);
+        var rollout = new ProcessorRollout(context, leader.Options.Election, leader.Store.Processors, leader.Peers, leader.Logger);
         rollout.Handle(new Elected());
 
         var hold = rollout.Admit(new(RequestKind.Command, Consistency.Linearizable, default, default, null!) { Processor = "add" });

@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Requests;
 using ActorQuorum.Tests.Actors.Routing;
 using ActorQuorum.Tests.Replicas;
 
@@ -36,10 +37,10 @@ public sealed class IdleTickSkipperTests
     public void A_node_with_a_leader_skips_ticks_but_has_one_per_heartbeat_while_it_is_busy(string state, int expected)
     {
         var node = new NodeFixture();
-        var ticks = new IdleTickSkipper(node.Context, node.Node, node.Pending);
+        var ticks = new IdleTickSkipper(node.Context, node.Node.View, node.Node.Options.Election, node.Pending);
         node.Context.CoreDueAt = TimeSpan.FromHours(1);
         if (state != "no leader") node.Turn(NodeFixture.Other);
-        if (state == "new entry") node.Node.View.Core = node.Node.View.Core with { LastIndex = 1 };
+        if (state == "new entry") node.Node.ElectionStatus.Core = node.Node.View.Core with { LastIndex = 1 };
         if (state == "request") node.Ask();
         node.Context.IsStorageBusy = state == "storage";
         node.Context.IsMaintenanceBusy = state == "upkeep";
@@ -56,9 +57,11 @@ public sealed class IdleTickSkipperTests
         var fixture = new ActorFixture();
         var options = TestReplica.Options with { Election = new() { Timeout = TimeSpan.FromMinutes(1) } };
         var node = TestReplica.Create(new RecordedPeers(), options);
-        node.View.Core = new(Role.Follower, 1, NodeFixture.Other, 0, 0, true);
+        node.ElectionStatus.Core = new(Role.Follower, 1, NodeFixture.Other, 0, 0, true);
         fixture.Context.CoreDueAt = TimeSpan.FromMinutes(1);
 
-        new IdleTickSkipper(fixture.Context, node, new(node)).CountNeedlessTicks().ShouldBe(3);
+        PendingRequests pending = new(node.View, node.Options.Limits, node.Health, node.Memory, node.Metrics);
+        new IdleTickSkipper(fixture.Context, node.View, node.Options.Election, pending)
+            .CountNeedlessTicks().ShouldBe(3);
     }
 }

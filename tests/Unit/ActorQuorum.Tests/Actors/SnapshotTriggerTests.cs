@@ -17,7 +17,10 @@ public sealed class SnapshotTriggerTests
     private readonly SnapshotTrigger _trigger;
     private long _index;
 
-    public SnapshotTriggerTests() => _trigger = new(_fixture.Context, _node);
+    public SnapshotTriggerTests(
+        ) => _trigger = new(
+            _fixture.Context, _node.View, _node.SnapshotOptions, _node.StorageStatus, _node.Store, _node.Snapshots, _node.Disk,
+            _node.StorageLogger);
 
     [Fact]
     public void A_few_entries_with_many_changes_lead_to_a_snapshot()
@@ -49,10 +52,12 @@ public sealed class SnapshotTriggerTests
     public void A_snapshot_waits_for_the_end_of_a_replay_unless_the_disk_is_nearly_full(bool hasRoom, long lastIndex, long expected)
     {
         var node = TestReplica.CreateRestarted(new RecordedPeers(), 100, TestReplica.Options with { Snapshot = new() { Entries = 10 } });
-        node.View.DiskSpace = hasRoom ? DiskSpace.Enough : DiskSpace.Low;
-        node.View.State = node.View.State with { SizeBytes = 1 << 20 };
-        node.View.Core = node.View.Core with { LastIndex = lastIndex };
-        var trigger = new SnapshotTrigger(_fixture.Context, node);
+        node.StorageStatus.DiskSpace = hasRoom ? DiskSpace.Enough : DiskSpace.Low;
+        node.StorageStatus.State = node.View.State with { SizeBytes = 1 << 20 };
+        node.ElectionStatus.Core = node.View.Core with { LastIndex = lastIndex };
+        var trigger = new SnapshotTrigger(
+            _fixture.Context, node.View, node.SnapshotOptions, node.StorageStatus, node.Store, node.Snapshots, node.Disk,
+            node.StorageLogger);
 
         for (var index = 1; index <= lastIndex; index++)
         {

@@ -28,7 +28,7 @@ public sealed class HeapBudgetTests
     public async Task A_node_that_fails_leaves_nothing_in_the_account()
     {
         var node = CreateNode();
-        node.View.LogSizeBytes = MiB;
+        node.StorageStatus.LogSizeBytes = MiB;
         CreateWatch(node).Tick();
         _pending.TryReserve(MiB).ShouldBeTrue();
         _account.UsedBytes.ShouldBeGreaterThanOrEqualTo(2 * MiB);
@@ -126,23 +126,24 @@ public sealed class HeapBudgetTests
         var watch = CreateWatch(node);
         node.Memory.TryReserve(29 * MiB).ShouldBeTrue();
         watch.Tick();
-        node.View.Problems.All.ShouldBeEmpty("a burst is no problem");
+        node.Problems.All.ShouldBeEmpty("a burst is no problem");
 
         _now += MemoryMonitor.DebounceTime;
         watch.Tick();
-        node.View.Problems.Find(ProblemKind.MemoryNearlyFull)!.Description.ShouldEndWith("requests and responses use 29 of 40 MiB.");
+        node.Problems.Find(ProblemKind.MemoryNearlyFull)!.Description.ShouldEndWith("requests and responses use 29 of 40 MiB.");
 
         node.Memory.Return(29 * MiB);
         watch.Tick();
         _now += MemoryMonitor.DebounceTime;
         watch.Tick();
-        node.View.Problems.All.ShouldBeEmpty();
+        node.Problems.All.ShouldBeEmpty();
     }
 
     [Fact]
     public void Large_requests_wait_while_others_fill_the_window_but_one_can_always_go()
     {
-        var pending = new PendingRequests(CreateNode());
+        var node = CreateNode();
+        var pending = new PendingRequests(node.View, node.Options.Limits, node.Health, node.Memory, node.Metrics);
         var (huge, small) = (Create(new byte[6 * MiB]), Create(new byte[100]));
         var large = Enumerable.Range(0, 8).Select(_ => Create(new byte[MiB])).ToList();
         foreach (var request in large.Append(huge).Append(small)) pending.Add(request, _now);
@@ -159,7 +160,9 @@ public sealed class HeapBudgetTests
             new(RequestKind.Command, Consistency.Linearizable, put, TimeSpan.FromSeconds(7), new RecordedReply());
     }
 
-    private MemoryMonitor CreateWatch(Replica node) => new(new BackgroundTaskContext(node, () => _now, _ => { }), _lifetime, _pending);
+    private MemoryMonitor CreateWatch(Replica node) => new(
+        new BackgroundTaskContext(node.View, () => _now, _ => { }), node.Options, node.Store.Limits,
+        () => node.Store.Index.DeferredBytes, node.View.Values, node.Memory, node.Problems, _lifetime, _pending);
 
     private Replica CreateNode(StorageOptions? storage = null) => TestReplica.Create(
         new RecordedPeers(), TestReplica.Options with { Log = storage ?? new() }, new KeyValueStore(),

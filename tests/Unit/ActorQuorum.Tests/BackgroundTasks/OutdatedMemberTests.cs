@@ -24,7 +24,7 @@ public sealed class OutdatedMemberTests
     {
         _node.Advance(TimeSpan.FromSeconds(2));
 
-        _node.Node.Reaches(NodeFixture.Other).ShouldBeFalse();
-        _node.Node.View.Problems.Find(ProblemKind.UpgradeUnfinished)!.Remedy.ShouldStartWith("Stop all members");
+        _node.Node.Health.Reaches(NodeFixture.Other).ShouldBeFalse();
+        _node.Node.Problems.Find(ProblemKind.UpgradeUnfinished)!.Remedy.ShouldStartWith("Stop all members");
     }
 }

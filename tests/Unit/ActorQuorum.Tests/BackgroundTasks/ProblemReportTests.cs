@@ -16,7 +16,7 @@ public sealed class ProblemReportTests
     {
         _node.Turn(NodeFixture.Other);
         _node.Peers.Level = FeatureLevel.Current;
-        View.Core = View.Core with { CanVote = true };
+        _node.Node.ElectionStatus.Core = View.Core with { CanVote = true };
     }
 
     private ReplicaView View => _node.Node.View;
@@ -26,11 +26,11 @@ public sealed class ProblemReportTests
     {
         TakeReports().ShouldBeEmpty();
 
-        View.Problems.Set(new(ProblemKind.LostValues, "Lost.", "Restore."));
+        _node.Node.Problems.Set(new(ProblemKind.LostValues, "Lost.", "Restore."));
         TakeReports().ShouldHaveSingleItem().Problems.ShouldBe([new(NodeFixture.Self, "lost-values", "Lost.", "Restore.")]);
         TakeReports().ShouldHaveSingleItem();
 
-        View.Problems.Clear(ProblemKind.LostValues);
+        _node.Node.Problems.Clear(ProblemKind.LostValues);
         TakeReports().ShouldHaveSingleItem().Problems.ShouldBeEmpty();
         TakeReports().ShouldBeEmpty();
     }
@@ -59,11 +59,12 @@ public sealed class ProblemReportTests
     public void A_store_above_nine_tenths_of_a_quota_is_a_warning(long sizeBytes, long diskQuotaBytes, string? text)
     {
         var empty = View.State;
-        View.State = empty with { SizeBytes = sizeBytes, QuotaBytes = 1000, DiskQuotaBytes = diskQuotaBytes > 0 ? diskQuotaBytes : 9999 };
+        _node.Node.StorageStatus.State =
+            empty with { SizeBytes = sizeBytes, QuotaBytes = 1000, DiskQuotaBytes = diskQuotaBytes > 0 ? diskQuotaBytes : 9999 };
         _node.Advance(s_second);
         View.Status.Problems.Where(problem => problem.IsWarning).Select(problem => problem.ToString()).SingleOrDefault().ShouldBe(text);
 
-        View.State = empty;
+        _node.Node.StorageStatus.State = empty;
         _node.Advance(s_second);
         View.Status.Problems.ShouldBeEmpty();
     }

@@ -153,9 +153,9 @@ public sealed class QuorumProblemTests
         _cluster.Voters.ShouldBe(["n1", "n2", "n3", "n4"]);
     }
 
-    private static IEnumerable<ProblemKind> Kinds(SimulatedNode node) => node.Actors!.View.Problems.All.Select(problem => problem.Kind);
+    private static IEnumerable<ProblemKind> Kinds(SimulatedNode node) => node.Actors!.Replica.Problems.All.Select(problem => problem.Kind);
 
-    private static NodeProblem Find(SimulatedNode node, ProblemKind kind) => node.Actors!.View.Problems.Find(kind).ShouldNotBeNull();
+    private static NodeProblem Find(SimulatedNode node, ProblemKind kind) => node.Actors!.Replica.Problems.Find(kind).ShouldNotBeNull();
 
     private List<SimulatedNode> Drained() => [.. _cluster.Nodes.Where(node => node.IsRunning && node.Actors!.View.DrainReason is not null)];
 

@@ -96,5 +96,6 @@ public sealed class SlowLeaderTests
     private static DiskLatency Latency(int milliseconds) =>
         new(TimeSpan.FromMilliseconds(milliseconds), TimeSpan.FromMilliseconds(milliseconds + 1));
 
-    private static IEnumerable<ProblemKind> Problems(SimulatedNode node) => node.Actors!.View.Problems.All.Select(problem => problem.Kind);
+    private static IEnumerable<ProblemKind> Problems(SimulatedNode node) =>
+        node.Actors!.Replica.Problems.All.Select(problem => problem.Kind);
 }

@@ -102,7 +102,7 @@ public sealed class StateRepairTests
         _cluster.RunToCompletion(_cluster.Put(node, "k", "v")).ShouldBeNull();
     }
 
-    private static bool HasWithdrawn(SimulatedNode node) => node.Actors!.View.Problems.Find(ProblemKind.StateDiffers) is not null;
+    private static bool HasWithdrawn(SimulatedNode node) => node.Actors!.Replica.Problems.Find(ProblemKind.StateDiffers) is not null;
 
     /// <summary>Gives each of the nodes one more revision for the next entry.</summary>
     private void Fork(params SimulatedNode[] nodes)

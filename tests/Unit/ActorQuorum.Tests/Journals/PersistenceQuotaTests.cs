@@ -104,7 +104,7 @@ public sealed class PersistenceQuotaTests
         Put("akka-persistence/p/snapshot", value).ShouldBeNull();
     }
 
-    private NodeProblem? FindProblem() => _cluster.Leader!.Actors!.View.Problems.Find(ProblemKind.JournalFull);
+    private NodeProblem? FindProblem() => _cluster.Leader!.Actors!.Replica.Problems.Find(ProblemKind.JournalFull);
 
     private void RunWithWrites(int seconds)
     {

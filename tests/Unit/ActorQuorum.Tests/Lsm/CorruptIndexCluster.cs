@@ -66,7 +66,7 @@ internal sealed class CorruptIndexCluster
 
     public static LayerStack GetLayers(SimulatedNode node) => node.View.Index.Older;
 
-    public static NodeProblem? FindProblem(SimulatedNode node) => node.Actors!.View.Problems.Find(ProblemKind.DamagedIndex);
+    public static NodeProblem? FindProblem(SimulatedNode node) => node.Actors!.Replica.Problems.Find(ProblemKind.DamagedIndex);
 
     public static string GetPath(SSTable file) => file.Store.Files.GetPath(file.File.Number);
 

@@ -82,8 +82,8 @@ public sealed class IndexMaintenanceTests
             node.Disk.FlipBit(path, 100);
             node.Values.RecordCorruption(path);
 
-            _cluster.RunUntil(() => node.Actors!.View.Problems.Find(ProblemKind.DamagedIndex) is not null, "the node reports it");
-            _cluster.RunUntil(() => node.Actors!.View.Problems.Find(ProblemKind.DamagedIndex) is null, "it is repaired");
+            _cluster.RunUntil(() => node.Actors!.Replica.Problems.Find(ProblemKind.DamagedIndex) is not null, "the node reports it");
+            _cluster.RunUntil(() => node.Actors!.Replica.Problems.Find(ProblemKind.DamagedIndex) is null, "it is repaired");
             _cluster.RunFor(TimeSpan.FromSeconds(7));
             _cluster.RunUntilValueFilesAreHealthy(1);
         }
@@ -127,7 +127,7 @@ public sealed class IndexMaintenanceTests
         _cluster.Compact(_leader, _leader.Revision);
         _cluster.FillDisk(node, ReserveBytes / 5);
 
-        _cluster.RunUntil(() => node.Actors!.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null, "its upkeep is blocked", 30);
+        _cluster.RunUntil(() => node.Actors!.Replica.Problems.Find(ProblemKind.UpkeepBlocked) is not null, "its upkeep is blocked", 30);
         for (var second = 0; second < 90 && GetFileBytes(node) > before / 2; second++)
         {
             _cluster.Put(_leader, "later", "v");
@@ -164,8 +164,8 @@ public sealed class IndexMaintenanceTests
         }
 
         mostLayers.ShouldBeInRange(MergePlanner.MaxLayers, MergePlanner.MaxLayers + 6);
-        _leader.Actors!.View.Problems.Find(ProblemKind.IndexBacklog).ShouldNotBeNull();
-        _cluster.RunUntil(() => _leader.Actors!.View.Problems.Find(ProblemKind.IndexBacklog) is null, "merging has caught up", 120);
+        _leader.Actors!.Replica.Problems.Find(ProblemKind.IndexBacklog).ShouldNotBeNull();
+        _cluster.RunUntil(() => _leader.Actors!.Replica.Problems.Find(ProblemKind.IndexBacklog) is null, "merging has caught up", 120);
     }
 
     [Fact]
@@ -186,7 +186,7 @@ public sealed class IndexMaintenanceTests
         node.Disk.CapacityBytes = long.MaxValue;
         cluster.RunUntil(() => !IsBlocked(), "the problem has ended");
 
-        bool IsBlocked() => node.Actors!.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+        bool IsBlocked() => node.Actors!.Replica.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
     }
 
     [Fact]

@@ -116,7 +116,7 @@ public sealed class IndexRepairTests
         fixture.Cluster.Drop(message => message is { Kind: nameof(IndexRangeRequest), From: not "n1" });
         DamageKey(fixture.Cluster["n2"], numbers[0]);
         DamageKey(fixture.Cluster["n3"], numbers[^1]);
-        fixture.Cluster.RunUntil(() => node.Actors!.View.Problems.Published.Count == 2, "the others report their damage");
+        fixture.Cluster.RunUntil(() => node.Actors!.Replica.Problems.Published.Count == 2, "the others report their damage");
 
         Damage(node, file, file.Metadata.Roots[0].Offset);
 

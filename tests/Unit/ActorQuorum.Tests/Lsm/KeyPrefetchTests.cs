@@ -28,7 +28,7 @@ public sealed class KeyPrefetchTests
     {
         var command = Command.Encode(CommandKind.Txn, Txns.Do([.. Enumerable.Range(0, puts).Select(number => Txns.Put($"key{number}"))]));
         List<Entry> waiting = [.. Enumerable.Range(1, 10).Select(index => new Entry(index, 1, EntryKind.Command, command))];
-        var prefetch = new KeyPrefetch(TestReplica.Create(new RecordedPeers()));
+        var prefetch = new KeyPrefetch(TestReplica.Create(new RecordedPeers()).View);
         Action work = () => { };
 
         var first = prefetch.AddFetching(work, waiting);

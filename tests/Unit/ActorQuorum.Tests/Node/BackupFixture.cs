@@ -66,7 +66,7 @@ internal sealed class BackupFixture : IDisposable
             Backup = new() { Directory = Folder, Period = TimeSpan.FromHours(1), Keep = keep, Command = command },
         };
         var backups = new AutomaticBackups(options with { Name = "n1" }, GetFreeBytes, Time, _log);
-        backups.Start(ExportAsync, () => Node.Replica);
+        backups.Start(ExportAsync, () => new(Node.Replica.View, Node.Replica.Disk, Node.Replica.Problems));
         _started.Add(backups);
         return backups;
     }

@@ -13,7 +13,9 @@ public sealed class StartProgressTests : IDisposable
     public StartProgressTests()
     {
         _node = TestReplica.CreateRestarted(new RecordedPeers(), entries: 1000, logger: _log);
-        _progress = new(_node, _node.Storage.Durable.IsLongReplay());
+        _progress = new(
+            _node.View, _node.Options.Election, _node.LifecycleStatus, _node.View.Values, _node.Problems, _node.Logger,
+            _node.Storage.Durable.IsLongReplay());
     }
 
     public void Dispose() => _log.Dispose();
@@ -47,7 +49,7 @@ public sealed class StartProgressTests : IDisposable
     public void A_replay_ends_earlier_if_the_leader_replaces_the_end_of_the_log()
     {
         FindLeader(commitIndex: 700);
-        _node.View.Core = _node.View.Core with { LastIndex = 700 };
+        _node.ElectionStatus.Core = _node.View.Core with { LastIndex = 700 };
         Update(seconds: 1, applied: 700).ShouldBeNull();
         _progress.HasStarted.ShouldBeTrue();
     }
@@ -55,7 +57,9 @@ public sealed class StartProgressTests : IDisposable
     [Fact]
     public void A_short_replay_is_reported_only_if_it_is_slow()
     {
-        _progress = new(_node, isLongReplay: false);
+        _progress = new(
+            _node.View, _node.Options.Election, _node.LifecycleStatus, _node.View.Values, _node.Problems, _node.Logger,
+            isLongReplay: false);
         FindLeader(commitIndex: 1000);
         Update(seconds: 1, applied: 1).ShouldBeNull();
         Update(seconds: 1, applied: 2).ShouldNotBeNull();
@@ -65,21 +69,21 @@ public sealed class StartProgressTests : IDisposable
     public void A_node_that_cannot_catch_up_does_not_claim_to_be_starting()
     {
         FindLeader(commitIndex: 1000);
-        _node.View.Problems.Set(new(ProblemKind.CannotCatchUp, "Stuck.", "Help."));
+        _node.MaintenanceStatus.AreSnapshotsFailing = true;
         Update(seconds: 2, applied: 1).ShouldBeNull();
         (_progress.IsWorthWaiting, _progress.HasStarted).ShouldBe((false, false));
     }
 
     private void FindLeader(long commitIndex)
     {
-        _node.View.Core = _node.View.Core with { Leader = new(2) };
+        _node.ElectionStatus.Core = _node.View.Core with { Leader = new(2) };
         _progress.LeaderIndex = commitIndex;
     }
 
     private string? Update(int seconds, long applied)
     {
-        _node.View.State = _node.View.State with { AppliedIndex = applied };
+        _node.StorageStatus.State = _node.View.State with { AppliedIndex = applied };
         _progress.Update(_now += TimeSpan.FromSeconds(seconds));
-        return _node.View.Problems.Find(ProblemKind.Starting)?.Description;
+        return _node.Problems.Find(ProblemKind.Starting)?.Description;
     }
 }

@@ -35,7 +35,7 @@ internal static class TestReplica
 
         var storage = Open();
         var node = Create(peers, options, snapshots: storage.Snapshots, logger: logger, storage: storage);
-        node.View.Core = node.View.Core with { LastIndex = entries };
+        node.ElectionStatus.Core = node.View.Core with { LastIndex = entries };
         return node;
 
         LiveStorage Open() => LiveStorage.Open(disk, stored, new(1, s_members[0], s_members), () => 1, new());

@@ -42,7 +42,7 @@ public sealed class DiskLimitTests
         puts[^1].Message!.ShouldContain($"the disk of {_follower.Name} can hold only");
         puts[^1].Message!.ShouldEndWith("delete keys and compact, or enlarge that disk, or remove that member, which is down");
         _cluster.RunFor(TimeSpan.FromSeconds(2));
-        _leader.Actors!.View.Problems.Find(ProblemKind.NoSpace)!.Description.ShouldContain($"to it on the disk of {_follower.Name}");
+        _leader.Actors!.Replica.Problems.Find(ProblemKind.NoSpace)!.Description.ShouldContain($"to it on the disk of {_follower.Name}");
         _cluster.Restart(_follower);
         _cluster.RunUntilConverged();
         _cluster.RunUntil(() => Find(ProblemKind.DiskNearlyFull) is not null, "the member warns");
@@ -99,7 +99,7 @@ public sealed class DiskLimitTests
         }
     }
 
-    private NodeProblem? Find(ProblemKind kind) => _follower.Actors!.View.Problems.Find(kind);
+    private NodeProblem? Find(ProblemKind kind) => _follower.Actors!.Replica.Problems.Find(kind);
 
     private List<SimulatedRequest> PutAtOnce(int count)
     {

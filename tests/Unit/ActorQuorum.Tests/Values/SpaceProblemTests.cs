@@ -64,5 +64,5 @@ public sealed class SpaceProblemTests
         }
     }
 
-    private static NodeProblem? Find(SimulatedNode node) => node.Actors!.View.Problems.Find(ProblemKind.NoSpace);
+    private static NodeProblem? Find(SimulatedNode node) => node.Actors!.Replica.Problems.Find(ProblemKind.NoSpace);
 }

@@ -43,7 +43,7 @@ internal sealed class ValueActorFixture
 
     public bool WantsSnapshot => _actors.Storage.Contains(ValuesMoved.Instance);
 
-    public void AppendUnappliedEntry() => _node.View.Core = _node.View.Core with { LastIndex = _fixture.Index + 1 };
+    public void AppendUnappliedEntry() => _node.ElectionStatus.Core = _node.View.Core with { LastIndex = _fixture.Index + 1 };
 
     public void Receive(PeerMessage message)
     {
@@ -64,7 +64,7 @@ internal sealed class ValueActorFixture
     /// <summary>Publishes the state, and lets time pass.</summary>
     public void Run(TimeSpan time)
     {
-        _node.View.State = _fixture.Store.Publish(_fixture.Index, appliedTerm: 3);
+        _node.StorageStatus.State = _fixture.Store.Publish(_fixture.Index, appliedTerm: 3);
         for (var elapsed = TimeSpan.Zero; elapsed < time; elapsed += s_tick)
         {
             _actors.Tell(_actors.Context.Maintenance, NodeTick.Instance);

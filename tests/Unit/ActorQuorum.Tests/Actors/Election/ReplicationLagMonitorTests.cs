@@ -13,7 +13,7 @@ public sealed class ReplicationLagMonitorTests
     private readonly ReplicationLagMonitor _watch;
     private int _second;
 
-    public ReplicationLagMonitorTests() => _watch = new(_node);
+    public ReplicationLagMonitorTests() => _watch = new(_node.View, _node.Problems);
 
     [Fact]
     public void The_leader_reports_a_follower_that_falls_ever_further_behind_until_it_has_caught_up()
@@ -56,7 +56,7 @@ public sealed class ReplicationLagMonitorTests
         {
             var now = TimeSpan.FromSeconds(++_second);
             var commit = 100L * _second;
-            _node.View.State = _node.View.State with { AppliedIndex = applied?.Invoke(commit) ?? commit };
+            _node.StorageStatus.State = _node.View.State with { AppliedIndex = applied?.Invoke(commit) ?? commit };
             if (stored is not null)
             {
                 _follower.LastHeard = now;
@@ -66,6 +66,6 @@ public sealed class ReplicationLagMonitorTests
             _watch.Check(commit, [_follower], now);
         }
 
-        return _node.View.Problems.All;
+        return _node.Problems.All;
     }
 }

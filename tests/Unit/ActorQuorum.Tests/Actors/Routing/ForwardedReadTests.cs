@@ -12,7 +12,7 @@ public sealed class ForwardedReadTests
     public void Only_a_witness_states_its_newest_term(bool canWitness, long statedTerm)
     {
         _node.Turn(NodeFixture.Other);
-        _node.Node.View.Core = _node.Node.View.Core with { Term = 4, CanWitness = canWitness };
+        _node.Node.ElectionStatus.Core = _node.Node.View.Core with { Term = 4, CanWitness = canWitness };
         _node.Ask(RequestKind.Query);
         _node.Peers.Sent.OfType<Forward>().Single().Term.ShouldBe(statedTerm);
     }

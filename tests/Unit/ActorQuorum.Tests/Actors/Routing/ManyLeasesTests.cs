@@ -32,7 +32,7 @@ public sealed class ManyLeasesTests
         }
 
         node.Publish((2 * count) + 1);
-        node.Elect(node.Node.Self);
+        node.Elect(node.Node.View.Self);
         node.Flush();
         node.Leases.Handle(new StateApplied(Change(LeaseChangeKind.Granted, ids), []));
         if (isThrottled) node.ReportPace(new(long.MaxValue, DeleteBytes: 1));

@@ -55,7 +55,7 @@ internal sealed class NodeFixture
             Limits = new() { PendingRequests = (int)MaxPending, PendingSizeBytes = MaxPendingBytes, TurnMessages = 8 },
         };
         Node = TestReplica.Create(Peers, options, store, seed, memory: memory);
-        Pending = new(Node) { MemberCount = 1 };
+        Pending = new(Node.View, Node.Options.Limits, Node.Health, Node.Memory, Node.Metrics) { MemberCount = 1 };
         _actor = _fixture.Context.Start("node", () => new NodeActor(_fixture.Context, Node, Pending));
     }
 
@@ -92,7 +92,7 @@ internal sealed class NodeFixture
     /// <summary>Publishes the state at an index, and ends the waits up to it, as the StorageActor does.</summary>
     public void Apply(long index, LeaseChanges? leases = null)
     {
-        Node.View.State = Node.Store.Publish(index, 1);
+        Node.StorageStatus.State = Node.Store.Publish(index, 1);
         var waits = Storage.OfType<AwaitIndexes>().SelectMany(message => message.Waits).ToLookup(wait => wait.Index <= index);
         _fixture.Storage.Clear();
         if (waits[false].Any()) _fixture.Storage.Add(new AwaitIndexes([.. waits[false]]));
@@ -107,7 +107,7 @@ internal sealed class NodeFixture
     /// <summary>Reports the results of a core turn, with the given member as the leader. A new leader has applied its log.</summary>
     public void Turn(MemberId leader, ImmutableArray<Refused> refused = default, ImmutableArray<ReadReady> reads = default)
     {
-        Node.View.Core = new(leader == Self ? Role.Leader : Role.Follower, Term, leader, 0, 0, true);
+        Node.ElectionStatus.Core = new(leader == Self ? Role.Leader : Role.Follower, Term, leader, 0, 0, true);
         Tell(new ElectionTurn(refused.IsDefault ? [] : refused, reads.IsDefault ? [] : reads, [], Node.View.Core));
         if (AwaitedIndexes.Contains(0)) Apply(0);
     }
@@ -116,8 +116,8 @@ internal sealed class NodeFixture
     public void Follow(Membership members)
     {
         var configuration = new ConfigurationInUse(members, IsCommitted: true, []);
-        Node.View.Core = new(Role.Follower, Term, MemberId.None, 0, 0, true);
-        Node.View.ApplyConfiguration(configuration);
+        Node.ElectionStatus.Core = new(Role.Follower, Term, MemberId.None, 0, 0, true);
+        Node.ElectionStatus.ApplyConfiguration(configuration);
         Tell(new ElectionTurn([], [], [], Node.View.Core) { Membership = new([], [], configuration) });
     }
 

@@ -89,7 +89,7 @@ public sealed class NodeLeaseTests
     public void An_expiry_belongs_to_the_term_whose_timer_ran_out()
     {
         BecomeLeaderWithLease();
-        _node.Node.View.Core = _node.Node.View.Core with { Term = 3 };
+        _node.Node.ElectionStatus.Core = _node.Node.View.Core with { Term = 3 };
         _node.Advance(TimeSpan.FromSeconds(5.1));
         _node.TakeProposals().ShouldHaveSingleItem().OnlyInTerm.ShouldBe(1);
     }

@@ -103,7 +103,7 @@ public sealed class PendingGrowthTests
         Command.Encode(CommandKind.Txn, Txns.Do([.. Enumerable.Range(0, count).Select(i => Txns.Put($"{i}"))]));
 
     private void SetSize(long sizeBytes) =>
-        _fixture.Node.View.State = _fixture.Node.View.State
+        _fixture.Node.StorageStatus.State = _fixture.Node.View.State
             with { AppliedTerm = _fixture.Term, QuotaBytes = 1_000_000, SizeBytes = sizeBytes };
 
     private (Request Request, RecordedReply Reply) Send(ReadOnlyMemory<byte> command)

@@ -21,7 +21,7 @@ public sealed class RequestRouterTests
 
     private readonly RouterFixture _node = new(FeatureLevel.Current, memory: new(1L << 30, new(long.MaxValue / 2)));
 
-    private MemberId Self => _node.Node.Self;
+    private MemberId Self => _node.Node.View.Self;
 
     [Theory, AllCombinations]
     public void A_timeout_blames_a_start_only_if_this_node_or_its_leader_is_starting(
@@ -29,7 +29,7 @@ public sealed class RequestRouterTests
     {
         const string Progress = "It reads its log.";
         var member = new MemberId((ulong)startingMember);
-        _node.Node.View.Problems.SetReported(member, [new(member, ProblemKind.Starting.ToName(), Progress, "Wait.")]);
+        _node.Node.Problems.SetReported(member, [new(member, ProblemKind.Starting.ToName(), Progress, "Wait.")]);
         _node.Elect(new((ulong)leader));
         _node.Hold = held == "no" ? null : new(QuorumError.Overloaded, held == "silently" ? null : "held", CanWait: true);
         Call[] calls = [Submit(isRead: true), Submit(isRead: false)];
@@ -94,12 +94,13 @@ public sealed class RequestRouterTests
         _node.Elect(s_peer);
         var call = Submit(isRead);
         SetOnlyMember(s_peer);
-        _node.Node.View.DiskSpace = Enum.GetValues<DiskSpace>().First(space => space != DiskSpace.Enough);
+        _node.Node.StorageStatus.DiskSpace = Enum.GetValues<DiskSpace>().First(space => space != DiskSpace.Enough);
         ProblemKind[] problems = [ProblemKind.DiskFull, ProblemKind.Withdrawn, ProblemKind.CannotCatchUp];
         foreach (var problem in problems[firstProblem..].Concat(problems[..firstProblem]))
         {
             call.Outcome.ShouldBeNull();
-            _node.Node.View.Problems.Set(new(problem, "The disk is full.", "Free it."));
+            _node.Node.Problems.Set(new(problem, "The disk is full.", "Free it."));
+            _node.Node.ServiceStatus.DrainNotice = _node.Node.Problems.Find(ProblemKind.Withdrawn);
             _node.Tick();
         }
 
@@ -127,7 +128,7 @@ public sealed class RequestRouterTests
     public void A_member_with_a_corrupt_state_serves_only_its_alarms(bool isCorrupt)
     {
         _node.Elect(Self);
-        _node.Node.View.HasDivergedState = isCorrupt;
+        _node.Node.ServiceStatus.HasDivergedState = isCorrupt;
         var get = new Call(RequestKind.Query, StringCommands.Get("key"));
         var alarms = new Call(RequestKind.Query, Command.Encode(CommandKind.Alarm, new AlarmRequest()));
         _node.Router.Accept(get.Request);
@@ -165,7 +166,7 @@ public sealed class RequestRouterTests
     public void Only_a_regular_renewal_among_many_leases_may_wait_for_a_heartbeat(int leases, int ttl, double pauseSeconds, bool mayWait)
     {
         var node = new RouterFixture(FeatureLevel.Initial, TestReplica.Options with { Limits = new() { ManyLeases = 3 } });
-        node.Elect(node.Node.Self);
+        node.Elect(node.Node.View.Self);
         node.Flush();
         var grants = Enumerable.Range(1, leases).Select(id => new LeaseChange(LeaseChangeKind.Granted, id, ttl));
         node.Leases.Handle(new StateApplied(new(true, [.. grants]), []));
@@ -192,7 +193,7 @@ public sealed class RequestRouterTests
         _node.Elect(Self);
         _node.Node.Revisions.Record(index: 1, revision: 5);
         follower.Elect(s_peer, term: 3);
-        follower.Node.View.Core = follower.Node.View.Core with { CanWitness = canWitness };
+        follower.Node.ElectionStatus.Core = follower.Node.View.Core with { CanWitness = canWitness };
         follower.Node.Revisions.Record(index: 1, revisionsDiffer ? 6 : 5);
         follower.Router.Accept(new Call(RequestKind.Command, StringCommands.Put("key", "value")).Request);
         (follower.Take<Forward>() is [{ CompletesLocally: true, Term: 0 }]).ShouldBeTrue("a write names no witness");
@@ -207,7 +208,7 @@ public sealed class RequestRouterTests
         call.Outcome.ShouldBe(revisionsDiffer ? QuorumError.NoLeader : Call.Read);
     }
 
-    private void SetOnlyMember(MemberId member) => _node.Node.View.ApplyConfiguration(new(new([new Voter(member, 1)]), true, []));
+    private void SetOnlyMember(MemberId member) => _node.Node.ElectionStatus.ApplyConfiguration(new(new([new Voter(member, 1)]), true, []));
 
     private Call Submit(bool isRead)
     {

@@ -16,7 +16,7 @@ using ActorQuorum.Tests.Replicas;
 namespace ActorQuorum.Tests.Actors.Routing;
 
 /// <summary>A real router and lease manager. The test fakes the core, the storage, other background tasks and other members.</summary>
-internal sealed class RouterFixture : IBackgroundTask
+internal sealed class RouterFixture : IAdmissionCheck
 {
     private readonly ActorFixture _actors = new();
     private readonly IndexWaiters _waiters = new();
@@ -28,11 +28,15 @@ internal sealed class RouterFixture : IBackgroundTask
     {
         Node = TestReplica.Create(Peers, options, seed: 1 << 20, memory: memory);
         if (level > FeatureLevel.Initial) Node.Store.RaiseLevel(1, level);
-        Pending = new(Node);
-        _duty = new(Node, () => Now, work => (work is AwaitIndexes ? _actors.Storage : _work).Add(work));
-        _admission = new(_duty);
-        Leases = new(_duty, () => HasRoom, _admission);
-        Router = new(_actors.Context, Node, Pending, [this, Leases], Leases, _work);
+        Pending = new(Node.View, Node.Options.Limits, Node.Health, Node.Memory, Node.Metrics);
+        _duty = new(Node.View, () => Now, work => (work is AwaitIndexes ? _actors.Storage : _work).Add(work));
+        _admission = new(
+            _duty, Node.Options, Node.Health, Node.ServiceStatus, Node.View.Values, Node.Disk, Node.Peers,
+            Node.MaxMemtableBytes, Node.Problems, Node.Metrics);
+        Leases = new(_duty, Node.Options.Limits, Node.Metrics, () => HasRoom, _admission);
+        Router = new(
+            _actors.Context, Node.View, Node.Options, Node.Health, Node.Store.Commands, Node.Store.Retries, Node.Memory, Node.Peers,
+            Node.Revisions, Node.Metrics, Pending, [this, Leases], command => command, Leases, _work);
 
         // No command waits for a round.
         _actors.Context.IsQuorumFar = true;
@@ -57,7 +61,7 @@ internal sealed class RouterFixture : IBackgroundTask
 
     public MemberId Leader => Node.View.Core.Leader;
 
-    public bool IsLeading => Leader == Node.Self;
+    public bool IsLeading => Leader == Node.View.Self;
 
     public long Applied => Node.View.State.AppliedIndex;
 
@@ -68,7 +72,7 @@ internal sealed class RouterFixture : IBackgroundTask
 
     public void Elect(MemberId leader, long term = 1, long lastIndex = 0)
     {
-        Node.View.Core = new(leader == Node.Self ? Role.Leader : Role.Follower, term, leader, lastIndex, 0, true);
+        Node.ElectionStatus.Core = new(leader == Node.View.Self ? Role.Leader : Role.Follower, term, leader, lastIndex, 0, true);
         if (_duty.Update(Node.View.Core)) Leases.Handle(new Elected());
         Router.OnElectionTurn(new([], [], [], Node.View.Core));
     }
@@ -77,7 +81,7 @@ internal sealed class RouterFixture : IBackgroundTask
     public void ReportPace(WriteRateLimits pace)
     {
         Peers.Level = FeatureLevel.Current;
-        _duty.Membership = new([new Voter(Node.Self, 1), new Voter(new(2), 1)]);
+        _duty.Membership = new([new Voter(Node.View.Self, 1), new Voter(new(2), 1)]);
         _admission.Handle(new FromPeer(new(2), pace));
     }
 
@@ -91,7 +95,7 @@ internal sealed class RouterFixture : IBackgroundTask
 
     public void Decide(MembershipTurn turn) => Router.OnElectionTurn(new ElectionTurn([], [], [], Node.View.Core) { Membership = turn });
 
-    public void Publish(long index) => Node.View.State = Node.Store.Publish(index, 1) with { QuotaBytes = 1L << 50 };
+    public void Publish(long index) => Node.StorageStatus.State = Node.Store.Publish(index, 1) with { QuotaBytes = 1L << 50 };
 
     public void End(CompletedWait wait)
     {
@@ -117,7 +121,7 @@ internal sealed class RouterFixture : IBackgroundTask
         _actors.Storage.Clear();
         foreach (var wait in _waiters.TakeCompleted(Applied)) End(wait);
         Router.Flush();
-        List<(MemberId, object)> sent = [.. _work.Select(work => (Node.Self, work))];
+        List<(MemberId, object)> sent = [.. _work.Select(work => (Node.View.Self, work))];
         _work.Clear();
         foreach (var (to, message) in Peers.Take()) sent.AddRange(Unpack(message).Select(part => (to, (object)part)));
         return sent;

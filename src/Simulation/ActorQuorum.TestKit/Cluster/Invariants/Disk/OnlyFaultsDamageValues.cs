@@ -16,7 +16,7 @@ internal sealed class OnlyFaultsDamageValues(ValueCounts coverage) : ClusterInva
         if (node.Values.Store is not { } store) return;
         var ((found, repaired), before) = (store.RepairQueue.Totals, _lastSeen.GetValueOrDefault(node.Number));
         if (found > 0 && !node.Values.WasCorrupted) Require(false, $"{node.Name} has found a damaged value, but no fault has damaged one");
-        if (node.Actors!.Replica.IsIndexCorrupt && !node.Values.WasCorrupted) Require(false, $"{node.Name} has a damaged index file");
+        if (node.Actors!.View.IsIndexCorrupt && !node.Values.WasCorrupted) Require(false, $"{node.Name} has a damaged index file");
 
         // The rest only updates the coverage counters.
         if (before == (repaired, store.WriteBuffer.IsDiskFull)) return;

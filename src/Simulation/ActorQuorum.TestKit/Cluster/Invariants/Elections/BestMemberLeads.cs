@@ -37,7 +37,7 @@ internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int
     private bool IsLedByBest => cluster.Leader is { } leader && priorityOf(leader.Name) >= HighestPriority;
 
     /// <summary>A member remembers slow writes after its disk has recovered, and rightly gives way to others until then.</summary>
-    private bool IsSlowDiskReported => cluster.Members.Any(node => node.Actors!.View.Problems.Find(ProblemKind.SlowDisk) is not null);
+    private bool IsSlowDiskReported => cluster.Members.Any(node => node.Actors!.View.Status.GetOwnProblems().Any(IsSlowDisk));
 
     public void Require()
     {
@@ -58,6 +58,8 @@ internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int
         cluster.RunFor(LeaderEligibility.HandOverHold + (leader.ElectionTimeout * StableTimeouts));
         if (cluster.Leader?.Term != term) throw Violation($"{leader.Name} has the highest priority, but has lost the leadership");
     }
+
+    private static bool IsSlowDisk(MemberProblem problem) => problem.Is(ProblemKind.SlowDisk);
 
     private GuaranteeViolationException Violation(FormattableString problem) =>
         new(nameof(BestMemberLeads), $"{FormattableString.Invariant(problem)}\n{cluster.Describe()}");

@@ -12,10 +12,10 @@ internal sealed class OnlyDamageIsRepaired(IReadOnlyList<SimulatedNode> nodes, C
 
     public void Check(SimulatedNode node)
     {
-        var replica = node.Actors!.Replica;
+        var replica = node.Actors!.View;
         if (replica.IsDivergent)
             Require(nodes.Any(other => other.CorruptedKeys.Count > 0), $"{node.Name} has withdrawn, but no state is damaged");
-        if (!replica.View.NeedsReplacementState) _repairing.Remove(node);
+        if (!replica.NeedsReplacementState) _repairing.Remove(node);
         else if (_repairing.Add(node)) coverage.Repairs++;
     }
 }

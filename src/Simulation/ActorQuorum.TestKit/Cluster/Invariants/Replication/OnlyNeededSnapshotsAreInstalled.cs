@@ -32,8 +32,8 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
         }
 
         // The second is a diverged state that must be replaced. The third is a processor's command that is in the log but not applied yet.
-        var replica = node.Actors!.Replica;
-        var cannotUseOwnLog = replica.View.NeedsReplacementState || replica.Storage.LastProcessIndex > node.AppliedIndex;
+        var replica = node.Actors!.View;
+        var cannotUseOwnLog = replica.NeedsReplacementState || replica.LastProcessIndex > node.AppliedIndex;
         if (isNeeded && cannotUseOwnLog && term >= node.Core.Term) return;
         coverage.UnneededSnapshots++;
         _receivedUnneeded.Add(node.Number);

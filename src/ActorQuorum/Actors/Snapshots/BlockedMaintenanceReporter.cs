@@ -1,6 +1,7 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Actors.Shared;
+namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>The kinds of background maintenance that a full disk can block.</summary>
 internal enum MaintenanceWork
@@ -13,7 +14,8 @@ internal enum MaintenanceWork
 /// Reports <see cref="ProblemKind.UpkeepBlocked"/> to the operator when snapshots or merges (LSM compactions) keep failing for lack of disk
 /// space. Only the <see cref="MaintenanceActor"/> uses it.
 /// </summary>
-internal sealed class BlockedMaintenanceReporter(ActorHost host, Replica replica)
+internal sealed class BlockedMaintenanceReporter(
+    ActorHost host, ReplicaView replica, MaintenanceStatus maintenanceStatus, ProblemRegistry problems)
 {
     private const string Remedy = "Remove other files from the disk or enlarge it, or delete keys and compact.";
 
@@ -45,10 +47,12 @@ internal sealed class BlockedMaintenanceReporter(ActorHost host, Replica replica
             if (host.Now - since < s_gracePeriod) continue;
             var what = work == MaintenanceWork.Merge ? "merge its index files or reclaim the space of obsolete data" : "take a snapshot";
             var description = $"{replica.Name} cannot {what}: {reason}.";
-            replica.View.Problems.Set(new(ProblemKind.UpkeepBlocked, description, Remedy));
+            maintenanceStatus.IsBlocked = true;
+            problems.Set(new(ProblemKind.UpkeepBlocked, description, Remedy));
             return;
         }
 
-        replica.View.Problems.Clear(ProblemKind.UpkeepBlocked);
+        maintenanceStatus.IsBlocked = false;
+        problems.Clear(ProblemKind.UpkeepBlocked);
     }
 }

@@ -1,0 +1,15 @@
+namespace ActorQuorum.Replicas;
+
+/// <summary>The state that a node publishes while it starts and stops. Others read it through the <see cref="ReplicaView"/>.</summary>
+internal sealed class LifecycleStatus
+{
+    private volatile bool _isStopping;
+
+    /// <summary>The progress of a slow start, as a sentence. Null if the node has started, or is starting quickly.</summary>
+    public string? StartProgress { get; set; }
+
+    public bool IsStopping { get => _isStopping; set => _isStopping = value; }
+
+    /// <summary>The node object, for <see cref="NodeStatus.Origin"/>.</summary>
+    public object? Origin { get; set; }
+}
