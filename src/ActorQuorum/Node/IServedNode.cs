@@ -105,4 +105,9 @@ internal interface IServedNode : IWatchSource
         var hub = Watches;
         return StoreWatch.ReadAsync(hub, watch, hub.Source.History.Revision, cancellationToken);
     }
+
+    /// <inheritdoc cref="RemoteAccessMonitor.Set"/>
+    void ReportRemoteAccess(NodeProblem? problem)
+    {
+    }
 }

@@ -57,7 +57,7 @@ internal sealed partial class RaftInstance
     {
         // Take the state first, because a shutdown and a divergence are both flagged before a wrong state is published.
         var view = Actors.View.State.View;
-        return _reason is null && !HasEnded && !Actors.Replica.IsDivergent ? view : null;
+        return _reason is null && !HasEnded && !Actors.View.IsDivergent ? view : null;
     }
 
     /// <inheritdoc cref="IUrgentQueryHandler.QueryWithoutPool"/>
