@@ -1,5 +1,8 @@
+using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 
@@ -66,10 +69,10 @@ internal static class ContentDigest
         return BinaryPrimitives.ReadUInt32LittleEndian(hash.GetHashAndReset());
     }
 
-    public static void Add(IncrementalHash hash, params ReadOnlySpan<long> numbers)
+    private static void Add(IncrementalHash hash, long number)
     {
-        Span<byte> bytes = stackalloc byte[sizeof(long) * numbers.Length];
-        for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(bytes[(sizeof(long) * i)..], numbers[i]);
+        Span<byte> bytes = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, number);
         hash.AppendData(bytes);
     }
 }
@@ -80,6 +83,12 @@ internal sealed class KeyHasher(IncrementalHash hash, CompactionWatermark compac
     /// <summary>The cost, in bytes, that is reported for visiting a version or a key, in addition to its content.</summary>
     private const int MinBytes = 100;
 
+    /// <summary>The hash receives this many bytes at a time, because a call into the native library has a high fixed cost.</summary>
+    private const int BatchBytes = 16 << 10;
+
+    private const int GroupBytes = 4 << 10;
+
+    private readonly ArrayBufferWriter<byte> _batch = new();
     private readonly ReadableVersions _readable = new(compacted, revision);
     private bool _hasKey;
 
@@ -88,13 +97,31 @@ internal sealed class KeyHasher(IncrementalHash hash, CompactionWatermark compac
 
     public void AddAll(IEnumerable<KeyVersion> versions, Action<long>? onHashed = null)
     {
+        // Versions are added in small groups, so that the CPU can load their values from the cache in parallel.
+        List<KeyVersion> group = [];
+        var keyBytes = 0;
         foreach (var version in versions)
         {
-            var bytes = Add(version);
-            onHashed?.Invoke(bytes);
+            group.Add(version);
+            keyBytes += MinBytes + version.Key.Length;
+            if (keyBytes >= GroupBytes) AddGroup();
         }
 
-        EndKey();
+        AddGroup();
+        Complete();
+
+        void AddGroup()
+        {
+            StoredValue.Prefetch<KeyVersion>(CollectionsMarshal.AsSpan(group));
+            foreach (var version in group)
+            {
+                var bytes = Add(version);
+                onHashed?.Invoke(bytes);
+            }
+
+            group.Clear();
+            keyBytes = 0;
+        }
     }
 
     /// <summary>Adds the next version of the index, and returns the approximate number of bytes hashed.</summary>
@@ -104,22 +131,49 @@ internal sealed class KeyHasher(IncrementalHash hash, CompactionWatermark compac
         if (_readable.IsNewKey)
         {
             EndKey();
-            ContentDigest.Add(hash, version.Key.Length);
-            hash.AppendData(version.Key);
+            Write(version.Key.Length);
+            _batch.Write(version.Key);
             _hasKey = true;
         }
 
-        ContentDigest.Add(hash, version.ModRevision, version.CreateRevision, version.Version, version.Lease, version.ValueLength);
-        if (UsesChecksums) ContentDigest.Add(hash, version.Crc);
-        else hash.AppendData(version.Read(fillsCache: false).Span);
+        Write(version.ModRevision, version.CreateRevision, version.Version, version.Lease, version.ValueLength);
+        if (UsesChecksums) Write(version.Crc);
+        else version.CopyTo(Reserve(version.ValueLength), fillsCache: false);
+        if (_batch.WrittenCount >= BatchBytes) Flush();
         return MinBytes + (_readable.IsNewKey ? MinBytes + version.Key.Length : 0)
             + (UsesChecksums && version.Reference is not null ? 0 : version.ValueLength);
     }
 
-    /// <summary>Zero marks the end of a key's versions, because no version has that revision.</summary>
-    public void EndKey()
+    /// <summary>Passes the remaining bytes to the hash. Call this method after the last version.</summary>
+    public void Complete()
     {
-        if (_hasKey) ContentDigest.Add(hash, 0);
+        EndKey();
+        Flush();
+    }
+
+    /// <summary>Zero marks the end of a key's versions, because no version has that revision.</summary>
+    private void EndKey()
+    {
+        if (_hasKey) Write(0);
         _hasKey = false;
+    }
+
+    private void Write(params ReadOnlySpan<long> numbers)
+    {
+        var bytes = Reserve(sizeof(long) * numbers.Length);
+        for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(bytes[(sizeof(long) * i)..], numbers[i]);
+    }
+
+    private Span<byte> Reserve(int length)
+    {
+        var bytes = _batch.GetSpan(length)[..length];
+        _batch.Advance(length);
+        return bytes;
+    }
+
+    private void Flush()
+    {
+        hash.AppendData(_batch.WrittenSpan);
+        _batch.ResetWrittenCount();
     }
 }

@@ -43,7 +43,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
     /// <summary>Returns the hash, or null if a compaction dropped versions in the meantime or an SSTable could not be read.</summary>
     public ulong? Finish()
     {
-        Hasher.EndKey();
+        Hasher.Complete();
 
         // From this level on, a login can set the key for tokens without changing the auth version, so members may differ in it briefly.
         _hash.AppendData((view.Level >= FeatureLevel.PrivateTokenKey ? view.Auth.WithTokenKey(default) : view.Auth).Encode());

@@ -128,10 +128,10 @@ internal abstract class StoredValue
     }
 
     /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
-    public void CopyTo(Span<byte> into)
+    public void CopyTo(Span<byte> into, bool fillsCache = true)
     {
         var holder = Holder;
-        if (holder is ValueSource source) source.Read(this, into, fillsCache: true);
+        if (holder is ValueSource source) source.Read(this, into, fillsCache);
         else ((byte[])holder).AsSpan(_start, ValueLength).CopyTo(into);
     }
 
