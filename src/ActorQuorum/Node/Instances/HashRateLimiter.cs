@@ -1,8 +1,11 @@
+using ActorQuorum.Durability.Values;
+
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
 /// Throttles the hashes of the store that clients request (etcd's HashKV), by making the hashing thread sleep. Together, the hashes read at
-/// most <paramref name="bytesPerSecond"/> and use the thread for at most half of the time. Only one hash may use this class at a time.
+/// most <paramref name="bytesPerSecond"/> from files and use the thread for at most half of the time. As with a token bucket, they may be
+/// one second ahead of these limits, so an occasional short hash never sleeps. Only one hash may use this class at a time.
 /// </summary>
 /// <param name="bytesPerSecond">The highest rate.</param>
 /// <param name="time">The node's clock.</param>
@@ -11,28 +14,33 @@ internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Ac
 {
     private const int ChunkBytes = 256 << 10;
 
+    private static readonly TimeSpan s_burst = TimeSpan.FromSeconds(1);
+
     /// <summary>Shorter sleeps are accumulated, because a thread cannot sleep that precisely.</summary>
     private static readonly TimeSpan s_minPause = TimeSpan.FromMilliseconds(10);
 
-    // The uncharged bytes and the pending sleep carry over to the next hash, so that many small hashes are limited like a large one.
-    private long _unchargedBytes;
-    private TimeSpan _pendingSleep;
+    /// <summary>When the work of all hashes so far would end at the limits. Many small hashes therefore count like a large one.</summary>
+    private TimeSpan _paidUntil;
 
     public HashRateLimiter(long bytesPerSecond, TimeProvider time)
         : this(bytesPerSecond, time, Sleep)
     {
     }
 
+    private TimeSpan Now => time.GetElapsedTime(0);
+
     /// <summary>Runs a hash function, which must report the size of each chunk that it has read to the callback that it is given.</summary>
     public T Run<T>(Func<Action<long>, T> hash, CancellationToken cancellationToken)
     {
-        var workingSince = time.GetTimestamp();
+        var workingSince = Now;
+        var chargedFileBytes = DiskReads.FileBytes;
+        var chunkBytes = 0L;
         try
         {
             Pause();
             return hash(bytes =>
             {
-                if ((_unchargedBytes += bytes) >= ChunkBytes) Pause();
+                if ((chunkBytes += bytes) >= ChunkBytes) Pause();
             });
         }
         finally
@@ -40,32 +48,31 @@ internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Ac
             Charge();
         }
 
-        // Converts the work since the last call into sleep that is owed: enough to keep to the rate, and at least as long as the work.
         void Charge()
         {
-            var worked = time.GetElapsedTime(workingSince);
-            var sleepForRate = TimeSpan.FromSeconds((double)_unchargedBytes / bytesPerSecond) - worked;
-            (_unchargedBytes, _pendingSleep, workingSince) =
-                (0, _pendingSleep + (sleepForRate > worked ? sleepForRate : worked), time.GetTimestamp());
+            var timeAtRate = TimeSpan.FromSeconds((double)(DiskReads.FileBytes - chargedFileBytes) / bytesPerSecond);
+            _paidUntil = Max(_paidUntil, workingSince) + Max(2 * (Now - workingSince), timeAtRate);
+            chargedFileBytes = DiskReads.FileBytes;
         }
 
-        // Sleeps for the time that is owed. If the sleep is cancelled, the rest remains owed.
         void Pause()
         {
             Charge();
-            cancellationToken.ThrowIfCancellationRequested();
-            if (_pendingSleep < s_minPause) return;
+            chunkBytes = 0;
             try
             {
-                sleep(_pendingSleep, cancellationToken);
+                cancellationToken.ThrowIfCancellationRequested();
+                var pause = _paidUntil - s_burst - Now;
+                if (pause >= s_minPause) sleep(pause, cancellationToken);
             }
             finally
             {
-                var slept = time.GetElapsedTime(workingSince);
-                (_pendingSleep, workingSince) = (slept < _pendingSleep ? _pendingSleep - slept : TimeSpan.Zero, time.GetTimestamp());
+                workingSince = Now;
             }
         }
     }
+
+    private static TimeSpan Max(TimeSpan left, TimeSpan right) => left > right ? left : right;
 
     private static void Sleep(TimeSpan pause, CancellationToken cancellationToken)
     {

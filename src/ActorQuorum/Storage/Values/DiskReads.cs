@@ -33,6 +33,10 @@ internal readonly ref struct DiskReads
         if (!_wereForbidden) t_blocks = 0;
     }
 
+    /// <summary>The bytes that this thread has read from value files and SSTables while it was allowed to block.</summary>
+    [field: ThreadStatic]
+    public static long FileBytes { get; set; }
+
     public static bool AreForbidden => t_areForbidden;
 
     public static bool HasMissed => t_hasMissed == true;

@@ -159,6 +159,7 @@ internal sealed class ValueFiles : IDisposable
         if (file.IsMissing) return ValueProblem.Corrupt;
         try
         {
+            DiskReads.FileBytes += into.Length;
             var count = _open.Read(file, offset, into);
             return count == into.Length && (crc is null || Crc32C.Append(0, into) == crc) ? null : ValueProblem.Corrupt;
         }

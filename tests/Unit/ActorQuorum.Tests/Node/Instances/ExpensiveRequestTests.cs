@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Tests.Values;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.Node.Instances;
@@ -40,9 +41,9 @@ public sealed class ExpensiveRequestTests
     [Fact]
     public async Task A_slow_hash_holds_back_other_hashes_but_no_other_read_and_ends_with_its_caller()
     {
-        await using var cluster = new InMemoryCluster(1);
-        var node = await cluster.StartAsync("n1", change: options => options with { Snapshot = new() { RateBytes = 1 } });
-        await node.Store.PutAsync("k", new string('v', 300 << 10)).InTime();
+        await using var cluster = new UncachedCluster(1);
+        var node = await cluster.StartAsync("n1", options => options with { Snapshot = new() { RateBytes = 1 } });
+        await cluster.PutAsync("k", 300 << 10);
         using var callers = new CancellationTokenSource();
         var hash = Command.Encode(CommandKind.HashKV, new HashKVRequest());
         List<Task> hashes = [.. Enumerable.Range(0, 100).Select(_ => node.QueryAsync(hash, Consistency.Serializable, callers.Token))];
