@@ -140,7 +140,7 @@ internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, 
         writer.Write(reader.ReadRun(out var reference));
         if (reference is not var (_, location, length, crc)) return;
         var buffer = BufferPool.Rent(length);
-        values.Read(location, crc, buffer.AsSpan(0, length));
+        if (!values.TryReadCached(location, crc, buffer.AsSpan(0, length))) values.Read(location, crc, buffer.AsSpan(0, length));
         writer.Write(buffer.AsSpan(0, length));
         BufferPool.Return(buffer);
     }

@@ -41,6 +41,18 @@ public sealed class ExpandedSnapshotTests
     }
 
     [Fact]
+    public void Cached_values_are_not_read_from_their_file()
+    {
+        var fixture = new ValueFixture(ValueFixture.Options with { CacheBytes = 4 << 20 });
+        fixture.Fill(100);
+        using var file = fixture.Snapshots.Open(fixture.TakeSnapshot());
+
+        file.Read(0, new byte[file.Length]).ShouldBeGreaterThan(100 * 1000);
+
+        fixture.Files.ReadBytes.ShouldBe(0);
+    }
+
+    [Fact]
     public void Reading_in_order_reads_each_value_once_and_a_short_way_back_is_free()
     {
         _fixture.Fill(30, 100_000);
