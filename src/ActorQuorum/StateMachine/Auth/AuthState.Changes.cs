@@ -44,11 +44,15 @@ internal sealed partial class AuthState
         long addedBytes = 0,
         bool? isEnabled = null,
         ImmutableSortedDictionary<string, AuthUser>? users = null,
-        ImmutableSortedDictionary<string, AuthRole>? roles = null) =>
-        new(isEnabled ?? IsEnabled, Revision + 1, TokenKey, users ?? Users, roles ?? Roles, SizeBytes + addedBytes);
+        ImmutableSortedDictionary<string, AuthRole>? roles = null,
+        RoleHolders? holders = null) =>
+        new(isEnabled ?? IsEnabled, Revision + 1, TokenKey, users ?? Users, roles ?? Roles, SizeBytes + addedBytes)
+        {
+            Holders = holders ?? Holders,
+        };
 
-    private AuthState WithUser(AuthUser user) =>
-        With(user.SizeBytes - (Users.GetValueOrDefault(user.Name)?.SizeBytes ?? 0), users: Users.SetItem(user.Name, user));
+    private AuthState WithUser(AuthUser user, RoleHolders? holders = null) => With(
+        user.SizeBytes - (Users.GetValueOrDefault(user.Name)?.SizeBytes ?? 0), users: Users.SetItem(user.Name, user), holders: holders);
 
     private AuthState WithRole(AuthRole role) =>
         With(role.SizeBytes - (Roles.GetValueOrDefault(role.Name)?.SizeBytes ?? 0), roles: Roles.SetItem(role.Name, role));
@@ -57,7 +61,7 @@ internal sealed partial class AuthState
         IsEnabled ? (this, null)
         : !Users.TryGetValue(AuthUser.Root, out var root) ? Rejected(AuthRejection.NoRootUser)
         : !root.IsRoot ? Rejected(AuthRejection.NoRootRole)
-        : (new(isEnabled: true, Revision, tokenKey, Users, Roles, SizeBytes), null);
+        : (new(isEnabled: true, Revision, tokenKey, Users, Roles, SizeBytes) { Holders = Holders }, null);
 
     private (AuthState, Rejection?) AddUser(AuthChange change)
     {
@@ -70,7 +74,7 @@ internal sealed partial class AuthState
     private (AuthState, Rejection?) DeleteUser(string name) =>
         IsEnabled && name == AuthUser.Root ? Rejected(AuthRejection.BadManagement)
         : !Users.TryGetValue(name, out var user) ? Rejected(AuthRejection.UserNotFound)
-        : (With(-user.SizeBytes, users: Users.Remove(name)), null);
+        : (With(-user.SizeBytes, users: Users.Remove(name), holders: Holders.Without(name, user.Roles)), null);
 
     private (AuthState, Rejection?) SetPassword(string name, ReadOnlyMemory<byte> hash)
     {
@@ -84,7 +88,7 @@ internal sealed partial class AuthState
         if (!Users.TryGetValue(name, out var user)) return Rejected(AuthRejection.UserNotFound);
         if (role != AuthRole.Root && !Roles.ContainsKey(role)) return Rejected(AuthRejection.RoleNotFound);
         if (user.Roles.Contains(role)) return (this, null);
-        return (WithUser(user with { Roles = user.Roles.Add(role) }), null);
+        return (WithUser(user with { Roles = user.Roles.Add(role) }, Holders.With(name, [role])), null);
     }
 
     private (AuthState, Rejection?) RevokeRole(string name, string role)
@@ -92,7 +96,7 @@ internal sealed partial class AuthState
         if (IsEnabled && name == AuthUser.Root && role == AuthRole.Root) return Rejected(AuthRejection.BadManagement);
         if (!Users.TryGetValue(name, out var user)) return Rejected(AuthRejection.UserNotFound);
         if (!user.Roles.Contains(role)) return Rejected(AuthRejection.RoleNotGranted);
-        return (WithUser(WithoutRole(user, role)), null);
+        return (WithUser(WithoutRole(user, role), Holders.Without(name, [role])), null);
     }
 
     private (AuthState, Rejection?) AddRole(string name) =>
@@ -104,12 +108,9 @@ internal sealed partial class AuthState
     {
         if (IsEnabled && name == AuthRole.Root) return Rejected(AuthRejection.BadManagement);
         if (!Roles.TryGetValue(name, out var role)) return Rejected(AuthRejection.RoleNotFound);
-        var holders = Users.Values
-            .Where(user => user.Roles.Contains(name))
-            .Select(user => KeyValuePair.Create(user.Name, WithoutRole(user, name)))
-            .ToList();
+        var holders = Holders[name].Select(user => KeyValuePair.Create(user, WithoutRole(Users[user], name))).ToList();
         var removedBytes = role.SizeBytes + holders.Sum(holder => Users[holder.Key].SizeBytes - holder.Value.SizeBytes);
-        return (With(-removedBytes, users: Users.SetItems(holders), roles: Roles.Remove(name)), null);
+        return (With(-removedBytes, users: Users.SetItems(holders), roles: Roles.Remove(name), holders: Holders.Set(name, [])), null);
     }
 
     private (AuthState, Rejection?) GrantPermission(string name, StoredPermission? stored)

@@ -43,7 +43,8 @@ internal sealed partial class AuthState
         var roles = Initial.Roles.AddRange(stored.Roles.Select(role =>
             KeyValuePair.Create(role.Name, new AuthRole(role.Name, [.. role.Permissions.Select(ToPermission)]))));
         var sizeBytes = users.Values.Sum(user => user.SizeBytes) + roles.Values.Sum(role => role.SizeBytes);
-        return new(stored.Enabled, stored.Revision, stored.TokenKey.Memory, users, roles, sizeBytes);
+        var holders = users.Values.Aggregate(RoleHolders.Empty, (index, user) => index.With(user.Name, user.Roles));
+        return new(stored.Enabled, stored.Revision, stored.TokenKey.Memory, users, roles, sizeBytes) { Holders = holders };
     }
 
     public static StoredPermission Store(KeyPermission permission) => new()

@@ -57,7 +57,9 @@ internal sealed partial class AuthState
     /// <summary>The approximate memory usage: the sum of the sizes of all users and roles, which each change adjusts.</summary>
     public long SizeBytes { get; }
 
-    public AuthState WithTokenKey(ReadOnlyMemory<byte> key) => new(IsEnabled, Revision, key, Users, Roles, SizeBytes);
+    private RoleHolders Holders { get; init; } = RoleHolders.Empty;
+
+    public AuthState WithTokenKey(ReadOnlyMemory<byte> key) => new(IsEnabled, Revision, key, Users, Roles, SizeBytes) { Holders = Holders };
 
     /// <summary>Finds the user that a caller logged in as.</summary>
     /// <returns>Null on success; otherwise, the reason why the credentials are invalid.</returns>

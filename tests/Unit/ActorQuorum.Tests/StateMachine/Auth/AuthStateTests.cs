@@ -13,6 +13,33 @@ public sealed class AuthStateTests
 {
     private readonly AuthFixture _fixture = new();
 
+    [Theory, AllCombinations]
+    public void Deleting_a_role_visits_only_its_current_users(bool isRestored)
+    {
+        string[] users = ["root", "keeps", "revoked", "recreated", "other"];
+        _fixture.MustApply(["role add r", .. users.SelectMany(user => (string[])[$"user add {user}", $"user grant {user} root"])]);
+        _fixture.MustApply("user grant keeps r", "user grant revoked r", "user grant recreated r", "enable", "user revoke revoked r");
+        _fixture.MustApply("user delete recreated", "user add recreated", "user grant recreated root");
+        var state = _fixture.State.WithTokenKey(default);
+        if (isRestored) state = AuthState.From(StoredAuth.Parser.ParseFrom(state.Encode()));
+        HashSet<string> visited = [];
+        foreach (var user in state.Users.Values)
+        {
+            var recorder = Comparer<string>.Create((left, right) =>
+            {
+                visited.Add(user.Name);
+                return string.CompareOrdinal(left, right);
+            });
+            typeof(AuthUser).GetProperty(nameof(AuthUser.Roles))!.SetValue(user, user.Roles.WithComparer(recorder));
+        }
+
+        visited.Clear();
+        var next = state.Apply(AuthFixture.Parse("role delete r"), out _);
+
+        visited.ShouldBe(["keeps"]);
+        next.Users.Values.ShouldAllBe(user => user.Roles.Single() == "root");
+    }
+
     [Theory]
     [InlineData("", "enable", "9 etcdserver: root user does not exist")]
     [InlineData("user add root", "enable", "9 etcdserver: root user does not have root role")]
