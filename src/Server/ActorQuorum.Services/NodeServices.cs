@@ -130,7 +130,7 @@ internal sealed class NodeServices : IDisposable
     {
         var streamed = new StreamedCallExecutor(Keys, _host.Instruments, Errors, _audit, SlowRequests);
         registry.Add(Keys, KeyValueBinding.BindService);
-        registry.Add(Leases, Lease.BindService);
+        registry.Add(Leases, LeaseBinding.BindService);
         registry.Add(new WatchService(_node, Access, _watches, _batches, _audit, _host.Time), WatchBinding.BindService);
         registry.Add(new ClusterService(_node, Access, _host.IsTls), Cluster.BindService);
         registry.Add(new AuthService(_node, Access, new PasswordQueue()), Etcd.Wire.Auth.BindService);

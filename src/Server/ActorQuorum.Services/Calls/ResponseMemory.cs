@@ -11,9 +11,6 @@ namespace ActorQuorum.Server.Calls;
 /// </summary>
 internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
 {
-    /// <summary>A list of keys or leases takes this many times its encoded size once it is parsed.</summary>
-    public const int ListCopies = 4;
-
     // A message is charged four times its size for JSON, because it is also held as text in a doubling buffer.
     private const int JsonCopies = 4;
     private const int JsonLimitBytes = 64 << 20;
@@ -57,9 +54,9 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
 
     /// <summary>Reserves memory for a response message until the call completes, which is when the client has read it.</summary>
     /// <inheritdoc cref="ReserveUntilDisposed"/>
-    public void Reserve(int sizeBytes, ServerCallContext context, Rejection rejection, int copies = 1)
+    public void Reserve(int sizeBytes, ServerCallContext context, Rejection rejection)
     {
-        if (ReserveUntilDisposed(sizeBytes, context, rejection, copies) is not { } reservation) return;
+        if (ReserveUntilDisposed(sizeBytes, context, rejection) is not { } reservation) return;
         var call = ClientCall.Of(context);
         AttachToCall(reservation, call, rest: default);
         if (call.ExemptBuffers(sizeBytes) is { } exemption) call.RegisterForDispose(exemption);
@@ -69,13 +66,13 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
     /// <exception cref="RpcException">
     /// There is not enough memory. For a write, the error always says that the write took effect.
     /// </exception>
-    public MemoryReservation? ReserveUntilDisposed(int sizeBytes, ServerCallContext context, Rejection rejection, int copies = 1)
+    public MemoryReservation? ReserveUntilDisposed(int sizeBytes, ServerCallContext context, Rejection rejection)
     {
         if (sizeBytes <= MemoryBudget.SmallBytes) return null;
-        var maxBytes = budget.MaxBytes / copies;
+        var maxBytes = budget.MaxBytes;
         var isJson = ClientCall.Of(context).IsJson;
         var maxJsonBytes = Math.Min(JsonLimitBytes, maxBytes / JsonCopies);
-        var neededBytes = (long)sizeBytes * copies * (isJson ? JsonCopies : 1);
+        var neededBytes = (long)sizeBytes * (isJson ? JsonCopies : 1);
         var canFit = sizeBytes <= (isJson ? maxJsonBytes : maxBytes);
         if (canFit && budget.TryReserve(neededBytes)) return new(budget, neededBytes);
 

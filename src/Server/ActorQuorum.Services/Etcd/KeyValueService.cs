@@ -194,8 +194,6 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
             return rejection == Rejection.NoMemory ? null : throw rejection.ToException();
         }
 
-        // The payload beyond writtenBytes is sent separately. gRPC still needs the whole payload in order to announce the message length,
-        // whereas the JSON gateway must get only the written part, which it parses.
-        return new(CreateHeader(result), request.IsJson ? payload[..writtenBytes] : payload, writtenBytes);
+        return StoreResponse.Create(CreateHeader(result), payload, writtenBytes, request.IsJson);
     }
 }

@@ -5,9 +5,7 @@ using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
-using Google.Protobuf;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
@@ -43,7 +41,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
     public Task<LeaseKeepAliveResponse>? TryKeepAlive(long lease, ClientCall call, CancellationToken cancellationToken) =>
         keepAlives.TryRenew((id, token) => KeepAliveAsync(id, access.GetCaller(call), token), lease, cancellationToken);
 
-    public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, ServerCallContext context)
+    /// <summary>Implements LeaseTimeToLive.</summary>
+    public async Task<StoreResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, ServerCallContext context)
     {
         var caller = access.GetCaller(context);
 
@@ -56,22 +55,23 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
         var keys = time is not null && request.Keys
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
             : time;
-        if (time is null || keys is null) return new() { Header = node.Header(), ID = request.ID, TTL = -1 };
-        memory.Reserve(keys.Payload.Length, context, Rejection.NoMemory, ResponseMemory.ListCopies);
-        var response = LeaseTimeToLiveResponse.Parser.ParseFrom(time.Payload.Span);
-        response.Header = node.HeaderAt(keys.Revision);
-        if (request.Keys) response.MergeFrom(keys.Payload.Span);
-        return response;
+        if (time is null || keys is null) return Respond(LeaseResponses.Encode(request.ID, -1), node.Header().Revision, context);
+        return Respond(request.Keys ? keys.Payload : default, keys.Revision, context) with { Prefix = time.Payload };
     }
 
-    public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
+    /// <summary>Implements LeaseLeases.</summary>
+    public async Task<StoreResponse> ListAsync(LeaseLeasesRequest request, ServerCallContext context)
     {
         var result = await node.QueryAsync(
             LeaseRequests.All(access.GetCaller(context)), Consistency.Linearizable, context.CancellationToken);
-        memory.Reserve(result.OrThrow().Payload.Length, context, Rejection.NoMemory, ResponseMemory.ListCopies);
-        var response = LeaseLeasesResponse.Parser.ParseFrom(result.Payload.Span);
-        response.Header = node.HeaderAt(result.Revision);
-        return response;
+        return Respond(result.OrThrow().Payload, result.Revision, context);
+    }
+
+    private StoreResponse Respond(ReadOnlyMemory<byte> payload, long revision, ServerCallContext context)
+    {
+        var call = ClientCall.Of(context);
+        var writtenBytes = memory.TryReserve(payload, call) ?? throw memory.GetRejection(payload.Length).ToException();
+        return StoreResponse.Create(ResponseHeaderValue.Create(node, revision), payload, writtenBytes, call.IsJson);
     }
 
     /// <summary>Renews a lease. As in etcd, the response has a TTL of zero if the lease does not exist.</summary>
