@@ -23,6 +23,9 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     private const long Newest = IKeyReader.Newest;
     private const int MaxListedKeyBytes = 16 << 10;
 
+    /// <summary>This many references take 1 MiB, which a read may use for its cursors without a reservation.</summary>
+    private const int MaxCopiedKeys = 128 << 10;
+
     /// <summary>The value of <see cref="MeasuredAt"/> before the first measurement. It is lower than any compacted revision.</summary>
     public const long Unmeasured = CompactedRevision.None - 1;
 
@@ -196,6 +199,20 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     {
         var layers = Leases.HasOnlyRecent(lease) ? new([new Memtable(this)]) : AllLayers;
         return layers.ListLive(new(from ?? [], null), lease.Id).Take(lease.KeyCount);
+    }
+
+    /// <summary>
+    /// Like <see cref="GetLeaseKeys"/>, without the versions. The layers list all keys of the lease, and possibly keys that have since left
+    /// it, so no key needs a lookup if the number of listed keys is right.
+    /// </summary>
+    public IEnumerable<byte[]> GetLeaseKeyNames(Lease lease)
+    {
+        ReadMeter.Expect(lease.KeyCount);
+
+        // A response needs two passes over the keys, which are much faster over an array than over a tree.
+        if (Leases.HasOnlyRecent(lease) && lease.KeyCount <= MaxCopiedKeys) return Leases.ListRecent(lease.Id, []).ToArray();
+        var listed = AllLayers.ScanLease(new([], null), lease.Id, isUnchecked: static _ => true).Select(found => found.Key);
+        return listed.Skip(lease.KeyCount).Any() ? GetLeaseKeys(lease).Select(version => version.Key) : listed;
     }
 
     public byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isAcceptable)

@@ -56,7 +56,9 @@ internal sealed class LeaseTable
         var keys = _recent.GetValueOrDefault(id, s_noKeys);
         var at = keys.IndexOf(from);
         var first = at < 0 ? ~at : at;
-        return Enumerable.Range(first, keys.Count - first).Select(next => keys[next]);
+
+        // The indexer descends the tree for each key, but the enumerator can begin only at the first key.
+        return first == 0 ? keys : Enumerable.Range(first, keys.Count - first).Select(next => keys[next]);
     }
 
     /// <summary>Whether all keys of a lease are in the memtable, so that older layers need not be searched.</summary>

@@ -253,8 +253,7 @@ internal sealed class KeyValueView(
 
     private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
         LeaseFields.Read(request, out var fields) is { } rejection ? rejection.At(Revision)
-        : Keys.Leases.Find(fields.Id) is { } lease
-            ? ToResult(LeaseResponses.EncodeKeys(Index.GetLeaseKeys(lease).Select(version => version.Key), memory))
+        : Keys.Leases.Find(fields.Id) is { } lease ? ToResult(LeaseResponses.EncodeKeys(Index.GetLeaseKeyNames(lease), memory))
         : Rejection.NoSuchLease.At(Revision);
 
     /// <summary>
