@@ -25,6 +25,12 @@ internal struct ChangeReader : IDisposable
     private KeyHistory.Reader _historyReader;
     private KeyChange _change;
 
+    /// <summary>The change after <see cref="_change"/> in the older layers. Null before the first read, and at their end.</summary>
+    private KeyChange? _nextChange;
+
+    /// <summary>Whether the current change is a single put of a new key, which has neither an opposite nor a previous version.</summary>
+    private bool _isOnlyCreation;
+
     /// <summary>The number of consecutive changes of unwatched keys. It is zero if the current change is wanted.</summary>
     private int _unwanted;
     private int _maxUnwanted;
@@ -75,7 +81,7 @@ internal struct ChangeReader : IDisposable
         if (_unwanted > 0) return null;
         var last = ReadsFiles ? _source.Older.Find(_change.Key, _change.Revision) : _historyReader.Current;
         if (last is null) return null;
-        if (MayHaveOpposite(last)) first = Prepare(FindOpposite(last));
+        if (!_isOnlyCreation && MayHaveOpposite(last)) first = Prepare(FindOpposite(last));
         return Prepare(last);
     }
 
@@ -84,6 +90,7 @@ internal struct ChangeReader : IDisposable
     private void Open(long revision)
     {
         _layerChanges?.Dispose();
+        _nextChange = null;
         if (ReadsFiles) _layerChanges = _source.Older.Changes(revision, KeyRange.Of(_options.Keys)).GetEnumerator();
         else _historyReader = _source.History.ReadFrom(revision);
     }
@@ -91,15 +98,16 @@ internal struct ChangeReader : IDisposable
     /// <summary>Skips duplicates, because two layers can list the same key for one revision.</summary>
     private bool MoveInFiles()
     {
-        var previous = _change;
-        while (_layerChanges!.MoveNext())
-        {
-            _change = _layerChanges.Current;
-            if (_change.CompareTo(previous) != 0) return true;
-        }
+        if ((_nextChange ?? ReadChange()) is not { } change) return false;
+        _change = change;
 
-        return false;
+        // A replaced or deleted version would add to the history, which is not measured for the keys of journals.
+        _isOnlyCreation = change.NetKeys == 1 && change.History == default && !CompactionWatermark.IsJournal(change.Key);
+        for (_nextChange = ReadChange(); _nextChange?.CompareTo(change) == 0; _nextChange = ReadChange()) _isOnlyCreation = false;
+        return true;
     }
+
+    private readonly KeyChange? ReadChange() => _layerChanges!.MoveNext() ? _layerChanges.Current : null;
 
     private void SkipUnwanted()
     {
@@ -170,7 +178,7 @@ internal struct ChangeReader : IDisposable
 
         // Look the previous version up only if the client wants it, the older layers can have it (ShadowsLive means that the key exists
         // there), and the change is not already linked to it.
-        var needsPrevious = !_options.SkipsPrevious && (ReadsFiles || change.ShadowsLive) && change.At(before) is null;
+        var needsPrevious = !_options.SkipsPrevious && (ReadsFiles ? !_isOnlyCreation : change.ShadowsLive) && change.At(before) is null;
         return needsPrevious && _source.Older.Find(change.Key, before) is { IsLive: true } previous ? change.WithOlder(previous) : change;
     }
 }
