@@ -44,6 +44,9 @@ internal ref struct RequestCost
     /// </summary>
     private bool ScansHistory { get; init; }
 
+    /// <summary>Whether a range at the newest revision is charged with the whole store, instead of being scanned.</summary>
+    private bool AssumesWholeStore { get; init; }
+
     /// <summary>
     /// The memory limit for the keys that a write loads: as much as an in-memory store could hold. The configured quota alone is not a safe
     /// limit, because it can exceed the heap.
@@ -78,7 +81,10 @@ internal ref struct RequestCost
         {
             ScansHistory = true, MaxLoadedBytes = Math.Min(quotaBytes, StorageOptions.DefaultQuotaBytes),
         };
-        return !cost.TryAdd(txn.Body);
+
+        // Most transactions have so few ranges that they are within the limits even if each range is the whole store.
+        var upperBound = cost with { AssumesWholeStore = true };
+        return !upperBound.TryAdd(txn.Body) && !cost.TryAdd(txn.Body);
     }
 
     /// <summary>Whether the cost of a command depends on the content of the store.</summary>
@@ -153,12 +159,9 @@ internal ref struct RequestCost
         if (!interval.IsSingle) _ranges++;
 
         // The quick estimate charges a single key without looking it up, because the lookup would cost as much as the operation itself.
-        if (interval.IsSingle && !readsValues && !ScansHistory)
-        {
-            _keysLeft--;
-            _bytesLeft -= interval.Start.Length;
-            return _keysLeft >= 0 && _bytesLeft >= 0;
-        }
+        if (interval.IsSingle && !readsValues && !ScansHistory) return TryCharge(keys: 1, interval.Start.Length);
+        if (!interval.IsSingle && revision == IKeyReader.Newest && AssumesWholeStore)
+            return TryCharge(_index.Live, _index.Sizes.TotalBytes + _index.Sizes.DiskBytes);
 
         try
         {
@@ -184,14 +187,18 @@ internal ref struct RequestCost
         return count <= range.Limit || sizeBytes <= MaxLoadedBytes;
     }
 
+    private bool TryCharge(long keys, long bytes)
+    {
+        _keysLeft -= keys;
+        _bytesLeft -= bytes;
+        return _keysLeft >= 0 && _bytesLeft >= 0;
+    }
+
     private bool TryScan(KeyInterval interval, int? count, long limit, bool readsValues, long revision)
     {
         using var scan = count is { } known ? _index.ScanCounted(interval, known) : _index.Scan(interval, revision);
         for (var visited = 0L; (limit <= 0 || visited < limit) && scan.MoveNext(); visited++)
-        {
-            _bytesLeft -= scan.Current.Key.Length + (readsValues ? scan.Current.Newest.ValueLength : 0);
-            if (--_keysLeft < 0 || _bytesLeft < 0) return false;
-        }
+            if (!TryCharge(keys: 1, scan.Current.Key.Length + (readsValues ? scan.Current.Newest.ValueLength : 0))) return false;
 
         // Charge the old versions that the scans have skipped, except for the scan that skipped the most. A transaction with only one read
         // of a long history therefore never exceeds the limit for that reason.

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
@@ -13,7 +14,7 @@ namespace ActorQuorum.StateMachine.Responses;
 internal static class RangeResponseBuilder
 {
     /// <summary>Extra buffer capacity for a sort with a limit, so that a small limit does not cause a sort after every few keys.</summary>
-    private const int SpareKeys = 256;
+    private const int SpareKeys = 8;
 
     private const int MaxCachedKeys = 256;
     private const int MaxCachedKeyBytes = 1 << 10;
@@ -61,6 +62,7 @@ internal static class RangeResponseBuilder
 
         // Cache the keys of a short range, because scanning the SSTables twice would cost more.
         var liveKeys = revision == IKeyReader.Newest ? index.Count(fields.Interval) : (int?)null;
+        ReadMeter.Expect(liveKeys ?? 0);
         List<KeyVersion>? cached = liveKeys <= MaxCachedKeys ? [] : null;
         foreach (var slot in liveKeys is { } known ? index.ScanCounted(fields.Interval, known) : index.Scan(fields.Interval, revision))
         {
@@ -71,7 +73,12 @@ internal static class RangeResponseBuilder
             matches++;
             loadedBytes += index.MeasureLoaded(slot.Newest);
             sizeBytes += KeyValueResponseEncoder.GetSize(slot, fields.KeysOnly);
+
+            // Further keys would not enlarge the sort buffer, and the size matters only for an untruncated response.
+            if (liveKeys is not null && cached is null && fields.Limit > 0 && (matches - SpareKeys) / 2 >= fields.Limit) break;
         }
+
+        count = liveKeys ?? count;
 
         // The size of an untruncated response does not depend on its order, so skip the sort if the response will not be built.
         var hasMore = fields.Limit > 0 && matches > fields.Limit;
@@ -112,22 +119,28 @@ internal static class RangeResponseBuilder
     }
 
     /// <summary>
-    /// Collects the keys that can be in the response. Whenever the buffer is full, it is sorted and truncated to the limit.
+    /// Collects the keys that can be in the response. Whenever the buffer is full, it is sorted and truncated to the limit, and
+    /// later keys that sort after the last remaining one are skipped (a top-k selection).
     /// </summary>
     private static Span<KeyVersion> Collect(LiveKeys scan, in RangeFields fields, KeyVersion[] found, bool isLimitedFirst)
     {
         var filled = 0;
+        var isDescending = fields.SortOrder == SortOrder.Descending;
+        KeyVersion? cutoff = null;
         while (found.Length > 0 && scan.MoveNext())
         {
-            if (IsOutOfBounds(scan.Current.Newest, fields)) continue;
+            var version = scan.Current.Newest;
+            if (IsOutOfBounds(version, fields)) continue;
+            if (cutoff is not null && VersionSort.Compare(version, cutoff, fields.SortTarget, isDescending) > 0) continue;
             if (filled == found.Length)
             {
                 if (isLimitedFirst || fields.Limit <= 0 || fields.Limit >= filled) break;
-                VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
+                VersionSort.Sort(found, fields.SortTarget, isDescending);
                 filled = (int)fields.Limit;
+                if (fields.SortTarget != SortTarget.Value) cutoff = found[filled - 1];
             }
 
-            found[filled++] = scan.Current.Newest;
+            found[filled++] = version;
         }
 
         return found.AsSpan(0, filled);

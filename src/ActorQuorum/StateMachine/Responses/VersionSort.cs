@@ -11,16 +11,25 @@ internal static class VersionSort
     private const int ReferenceBytes = 8;
     private const int RankBytes = 16;
 
+    /// <summary>The ascending and descending order of each target, cached because a range with a limit sorts many small batches.</summary>
+    private static readonly Comparison<KeyVersion>[] s_orders =
+    [
+        .. from target in Enum.GetValues<SortTarget>()
+           from isDescending in (bool[])[false, true]
+           select (Comparison<KeyVersion>)((left, right) => Compare(left, right, target, isDescending)),
+    ];
+
     /// <summary>The memory for collecting and sorting one key.</summary>
     public static int GetBytesPerKey(SortTarget target) => ReferenceBytes + (target == SortTarget.Value ? RankBytes : 0);
 
     public static void Sort(Span<KeyVersion> versions, SortTarget target, bool isDescending)
     {
         if (target == SortTarget.Value) SortByValue(versions, isDescending);
-        else versions.Sort((left, right) => Compare(left, right, target, isDescending));
+        else versions.Sort(s_orders[(2 * (int)target) + (isDescending ? 1 : 0)]);
     }
 
-    private static int Compare(KeyVersion left, KeyVersion right, SortTarget target, bool isDescending)
+    /// <summary>Compares by any target except the value, which only <see cref="Sort"/> supports.</summary>
+    public static int Compare(KeyVersion left, KeyVersion right, SortTarget target, bool isDescending)
     {
         var order = target switch
         {
