@@ -37,7 +37,7 @@ internal static class JournalClustersBenchmark
             var stores = clients.Index().ToDictionary(pair => pair.Index == 0 ? "first" : $"c{pair.Index}", pair => pair.Item.Store);
             var router = new JournalRouter(new(stores), new("actorquorum"));
             foreach (var name in stores.Keys.Skip(1)) await new JournalGrowth(router).AddAsync(name, "", null, CancellationToken.None);
-            var writer = new SlicedWriter(router);
+            var writer = new MultiClusterWriter(router);
             for (var stored = 0L; ; stored += 1000)
             {
                 var writes = Enumerable.Range(0, 1000).Select(i => CreateWrite(stored + i)).ToList();

@@ -32,7 +32,7 @@ internal sealed class JournalChecks(
             try
             {
                 using var connection = await JournalConnection.OpenAsync(etcd, new(prefix), named, acceptsAnyMap: true);
-                if (connection.Router.Current?.Map is not null) checks.AddRange(await CheckAsync(connection));
+                if (connection.Router.Topology?.Map is not null) checks.AddRange(await CheckAsync(connection));
                 if (await ProjectionCheck.RunAsync(connection.Router) is { } projections) checks.Add(projections);
             }
             catch (Exception e) when (e is QuorumException or StaleRouteException)

@@ -14,23 +14,23 @@ internal static class ProjectionCheck
     /// <summary>Returns null if the journal has no projections.</summary>
     public static async Task<Check?> RunAsync(JournalRouter router)
     {
-        var view = await router.GetViewAsync(default);
-        var registrations = await Task.WhenAll(view.Parts.Select(part => ProjectionRegistration.ListAsync(part, default)));
+        var topology = await router.GetTopologyAsync(default);
+        var registrations = await Task.WhenAll(topology.Clusters.Select(cluster => ProjectionRegistration.ListAsync(cluster, default)));
         var check = new Check("projections");
 
         // A journal can span several clusters (its parts), and each stores a registration of the projection with its offset and state.
-        foreach (var perCluster in registrations.SelectMany(own => own).GroupBy(stored => stored.Name))
+        foreach (var perCluster in registrations.SelectMany(own => own).GroupBy(registration => registration.Name))
         {
             var subject = $"The projection '{perCluster.Key}' of journal '{router.Keys.Prefix}'";
-            var remedies = new Remedies(perCluster.Key, router.Keys.Prefix);
+            var advice = new OperatorAdvice(perCluster.Key, router.Keys.Prefix);
             var isRunning = (await ProjectionProgress.ReadAsync(router, perCluster.First(), default)).IsRunning;
             check.Facts.Add(isRunning ? perCluster.Key : $"{perCluster.Key} (not running)");
-            if (!isRunning && perCluster.Sum(stored => stored.Counters.KeptBytes) is > 0 and var keptBytes)
-                check.Fail($"{subject} holds {Show.Size(keptBytes)}.", remedies.Abandoned);
-            if (remedies.FindDefects([.. perCluster]) is { } defects) check.Fail($"{subject} may have a wrong read model.", defects);
+            if (!isRunning && perCluster.Sum(registration => registration.Counters.KeptBytes) is > 0 and var keptBytes)
+                check.Fail($"{subject} holds {Show.Size(keptBytes)}.", advice.Abandoned);
+            if (advice.FindDefects([.. perCluster]) is { } defects) check.Fail($"{subject} may have a wrong read model.", defects);
 
             // A halt is a stop that waits for an operator. Starting and catching up are not problems.
-            var problem = perCluster.Select(stored => remedies.FindHalt(stored) ?? stored.Problem)
+            var problem = perCluster.Select(registration => advice.DescribeStop(registration) ?? registration.Problem)
                 .FirstOrDefault(text => text is not ("" or ProjectionStatus.Starting or ProjectionStatus.CatchingUp));
             if (problem is not null) check.Fail($"{subject} does not keep up.", problem);
         }

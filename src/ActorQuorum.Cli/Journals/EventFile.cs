@@ -68,7 +68,7 @@ internal static class EventFile
     private static ExportItem ParseNonEvent(JsonElement json, string id) => GetText(json, "kind") switch
     {
         "snapshot" => new ExportedSnapshot(id, GetCount(json, "sequence_nr"), ParseSnapshot(json)),
-        "record" => new ExportedRecord(
+        "record" => new ExportTrailer(
             id, GetFingerprint(json, "deleted_to"), Get(json, "needs_snapshot", "true or false", value => value.GetBoolean()),
             Get(json, "checksum", "16 hexadecimal digits", value => ParseChecksum(ToText(value)))),
         "loss" => new ExportedLoss(id, GetText(json, "error")),
@@ -82,7 +82,7 @@ internal static class EventFile
             value => DateTime.Parse(ToText(value), CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind));
         var payload = new Payload(
             Get(json, "serializer_id", "a number", value => value.GetInt32()), GetText(json, "serializer_manifest"), GetPayload(json));
-        return new(timestamp, payload) { Basis = json.TryGetProperty("last_event", out _) ? GetFingerprint(json, "last_event") : null };
+        return new(timestamp, payload) { LastEvent = json.TryGetProperty("last_event", out _) ? GetFingerprint(json, "last_event") : null };
     }
 
     private static long ParseChecksum(string text) =>

@@ -19,22 +19,22 @@ internal static class ExportFile
     /// could not recover from the file.
     /// </summary>
     /// <remarks>
-    /// An <see cref="ExportedRecord"/> holds a persistence ID's metadata, including how far its events are deleted. If the record requires
+    /// An <see cref="ExportTrailer"/> holds a persistence ID's metadata, including how far its events are deleted. If the record requires
     /// a snapshot, the export itself reports a missing one as a problem. Otherwise deleted events without a snapshot only get a notice.
     /// </remarks>
     public static async Task<(long Events, long Snapshots)> WriteAsync(
-        JournalRouter router, SlicedSnapshots snapshots, string? id, Stream stream)
+        JournalRouter router, MultiClusterSnapshots snapshots, string? id, Stream stream)
     {
         var export = new JournalExport(router, snapshots);
         var output = new EventOutput(stream, OutputFormat.Json, hasOffsets: true, isExact: true);
         (long Events, long Snapshots) counts = default;
         var isEmpty = true;
-        ExportedRecord? record = null;
+        ExportTrailer? trailer = null;
         await foreach (var item in id is null ? export.ReadAllAsync(default) : export.ReadIdAsync(id, default))
         {
             output.Write(item);
             isEmpty = false;
-            record = item as ExportedRecord ?? record;
+            trailer = item as ExportTrailer ?? trailer;
             if (item is ExportedEvent) counts.Events++;
             if (item is ExportedSnapshot) counts.Snapshots++;
         }
@@ -43,7 +43,7 @@ internal static class ExportFile
             throw new CommandFailedException(ExitCode.Failed, $"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
         await stream.FlushAsync();
         if (id is not null) await ProjectionOutput.WarnOfRetainedEventsAsync(router, id);
-        if (id is not null && counts.Snapshots == 0 && record is { NeedsSnapshot: false, Deleted.SequenceNr: > 0 and var deleted })
+        if (id is not null && counts.Snapshots == 0 && trailer is { NeedsSnapshot: false, Deleted.SequenceNr: > 0 and var deleted })
         {
             ErrorLine.Write(
                 $"The file has only {counts.Events} of the events 1 to {deleted + counts.Events}, and no snapshots. "

@@ -103,8 +103,8 @@ internal sealed class JournalConnection : IDisposable
         // One range read returns two adjacent keys: this cluster's own record (its share of the journal), and the cluster map.
         var both = StoreReader.Request(keys.All with { Start = keys.Share.Memory }, limit: 2);
         var (found, _) = await store.RangeAsync(both, CancellationToken.None);
-        if (found.Kvs is not [var stored, var next] || stored.Key != keys.Share) return (JournalMap.FirstClusterName, null, false);
-        var map = JournalMap.Decode(next.Key.Span, next.Value.Span);
+        if (found.Kvs is not [var stored, var entry] || stored.Key != keys.Share) return (JournalMap.FirstClusterName, null, false);
+        var map = JournalMap.Decode(entry.Key.Span, entry.Value.Span);
         var share = JournalShare.Decode(stored.Key.Span, stored.Value.Span);
         var number = map.Find(share.Id);
 

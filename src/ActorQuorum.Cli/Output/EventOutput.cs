@@ -51,9 +51,9 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
     /// </summary>
     public void Write(ExportItem item)
     {
-        if (item is ExportedEvent next)
+        if (item is ExportedEvent exported)
         {
-            Write(next.Found);
+            Write(exported.Found);
             return;
         }
 
@@ -63,7 +63,7 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
 
     private static void WriteFields(Utf8JsonWriter json, ExportItem item)
     {
-        json.WriteString("kind", item switch { ExportedSnapshot => "snapshot", ExportedRecord => "record", _ => "loss" });
+        json.WriteString("kind", item switch { ExportedSnapshot => "snapshot", ExportTrailer => "record", _ => "loss" });
         json.WriteString("persistence_id", item.PersistenceId);
         switch (item)
         {
@@ -71,18 +71,17 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
                 json.WriteNumber("sequence_nr", sequenceNr);
                 json.WriteString("timestamp", snapshot.Timestamp.ToString("O", CultureInfo.InvariantCulture));
 
-                // The basis identifies the last event that the snapshot includes.
-                if (snapshot.Basis is { } basis) json.WriteNumber("last_event", basis.SequenceNr);
-                if (snapshot.Basis is { } fingerprint) json.WriteNumber("last_writer", fingerprint.Writer);
+                if (snapshot.LastEvent is { } lastEvent) json.WriteNumber("last_event", lastEvent.SequenceNr);
+                if (snapshot.LastEvent is { } fingerprint) json.WriteNumber("last_writer", fingerprint.WriterHash);
                 json.WriteNumber("serializer_id", snapshot.Payload.SerializerId);
                 json.WriteString("serializer_manifest", snapshot.Payload.Manifest);
                 json.WriteBase64String("payload_base64", snapshot.Payload.Bytes);
                 break;
-            case ExportedRecord record:
-                json.WriteNumber("deleted_to", record.Deleted.SequenceNr);
-                json.WriteNumber("last_writer", record.Deleted.Writer);
-                json.WriteBoolean("needs_snapshot", record.NeedsSnapshot);
-                json.WriteString("checksum", record.Checksum.ToString("x16", CultureInfo.InvariantCulture));
+            case ExportTrailer trailer:
+                json.WriteNumber("deleted_to", trailer.Deleted.SequenceNr);
+                json.WriteNumber("last_writer", trailer.Deleted.WriterHash);
+                json.WriteBoolean("needs_snapshot", trailer.NeedsSnapshot);
+                json.WriteString("checksum", trailer.Checksum.ToString("x16", CultureInfo.InvariantCulture));
                 break;
             case ExportedLoss loss:
                 json.WriteString("error", loss.Problem);

@@ -34,7 +34,7 @@ internal static class ProjectionOutput
         foreach (var row in rows)
         {
             string[] cells =
-                [row.Name, Remedies.DescribeQuery(row.Tag), row.State, $"{row.LagSeconds} s", Show.Size(row.KeptBytes)];
+                [row.Name, OperatorAdvice.DescribeQuery(row.Tag), row.State, $"{row.LagSeconds} s", Show.Size(row.KeptBytes)];
             if (format == OutputFormat.Simple) TerminalText.WriteLine(string.Join(", ", cells));
             else table.AddRow(Array.ConvertAll(cells, Tables.Escape));
         }
@@ -57,33 +57,32 @@ internal static class ProjectionOutput
 
     private static Row Summarize(ProjectionReport report)
     {
-        // A journal can span several clusters, and each stores its own registration of the projection. A halt is a stop that waits for an
-        // operator, and an order is a pending instruction to resume at another offset (shown as "moving"). Idle means that the projection
-        // is not running, a slot holds its stored offsets, and Next is the first unhandled event.
-        var all = report.Clusters;
-        var first = all.First(stored => stored.Exists);
-        var remedies = new Remedies(first.Name, first.Part.Keys.Prefix);
-        var halt = all.Select(remedies.FindHalt).FirstOrDefault(text => text is not null);
-        var reported = all.Select(stored => stored.Problem).FirstOrDefault(text => text.Length > 0);
+        // A journal can span several clusters, and each stores its own registration of the projection. 
+        var registrations = report.Clusters;
+        var first = registrations.First(registration => registration.Exists);
+        var advice = new OperatorAdvice(first.Name, first.Cluster.Keys.Prefix);
+        var stopReason = registrations.Select(advice.DescribeStop).FirstOrDefault(text => text is not null);
+        var reported = registrations.Select(registration => registration.Problem).FirstOrDefault(text => text.Length > 0);
         if (report.Next is { } failing && reported?.Contains($"offset {failing.Offset}:", StringComparison.Ordinal) == true)
         {
-            var what = failing.IsNotice ? "the erasure" : $"event {failing.Event.SequenceNr}";
+            var what = failing.IsErasureNotice ? "the erasure" : $"event {failing.Event.SequenceNr}";
             reported += $" That offset is {what} of '{failing.PersistenceId}'.";
         }
 
-        // Normally show why the projection is halted. If the operator stopped it, prefer the problem that the application reported, because
-        // that may say more, for example that a cluster was restored from a backup.
-        var problem = first is { Halt: Halt.ByOperator, IsIdle: true } ? reported ?? halt : halt ?? reported;
-        if (remedies.FindDefects(all) is { } defects) problem = $"{defects} {problem}".TrimEnd();
-        var state = first.Halt == Halt.Removed ? "removed"
-            : halt is null && all.Any(stored => stored.HasOrder) ? "moving"
-            : all.All(stored => stored.IsIdle) ? "stopped"
-            : halt is not null ? "stopping"
+        // Normally show why the projection is stopped. If the operator stopped it, prefer the problem that the application reported,
+        // because that may say more, for example that a cluster was restored from a backup.
+        var problem = first is { StopReason: StopReason.ByOperator, IsIdle: true } ? reported ?? stopReason : stopReason ?? reported;
+        if (advice.FindDefects(registrations) is { } defects) problem = $"{defects} {problem}".TrimEnd();
+        var state = first.StopReason == StopReason.Removed ? "removed"
+            : stopReason is null && registrations.Any(registration => registration.HasResumeRequest) ? "moving"
+            : registrations.All(registration => registration.IsIdle) ? "stopped"
+            : stopReason is not null ? "stopping"
             : "active";
-        var offsets = Array.ConvertAll(all, stored => stored.Slot.Positions.Min(slices => slices.Offset));
+        var offsets = Array.ConvertAll(registrations, registration => registration.Subscription.Positions.Min(slices => slices.Offset));
         var offset = offsets is [var only] ? $"{only}" : $"{new JournalPosition(SliceRange.All, 0, [.. offsets])}";
         var lag = report.Next is { } next ? Math.Max(0, DateTime.UtcNow.Ticks - next.Event.Timestamp) / TimeSpan.TicksPerSecond : 0;
-        return new(first.Name, first.Slot.Tag, state, offset, lag, all.Sum(stored => stored.Counters.KeptBytes), problem);
+        return new(first.Name, first.Subscription.Tag, state, offset, lag, registrations.Sum(
+            registration => registration.Counters.KeptBytes), problem);
     }
 
     private sealed record Row(string Name, string? Tag, string State, string Offset, long LagSeconds, long KeptBytes, string? Problem);

@@ -12,8 +12,8 @@ namespace ActorQuorum.Journals;
 /// diverged history is detected.
 /// </remarks>
 /// <param name="SequenceNr">The event's sequence number, or zero for no event.</param>
-/// <param name="Writer">The <see cref="StoredEvent.Writer"/>, or zero if it is unknown.</param>
-internal readonly record struct EventFingerprint(long SequenceNr, int Writer)
+/// <param name="WriterHash">The <see cref="StoredEvent.WriterHash"/>, or zero if it is unknown.</param>
+internal readonly record struct EventFingerprint(long SequenceNr, int WriterHash)
 {
     /// <summary>
     /// Returns whether the history that <paramref name="record"/> describes includes this event, or null if the caller must read the stored
@@ -23,12 +23,13 @@ internal readonly record struct EventFingerprint(long SequenceNr, int Writer)
     public bool? IsIn(IdRecord record)
     {
         if (SequenceNr > record.Head) return false;
-        if (Writer == 0 || SequenceNr == 0 || SequenceNr < record.DeletedTo) return true;
-        if (SequenceNr == record.DeletedTo) return record.DeletedWriter == 0 || record.DeletedWriter == Writer;
-        if (SequenceNr == record.Head && record.Writer == Writer) return true;
-        return SequenceNr == record.Earlier?.Head && record.Earlier.Writer == Writer ? true : null;
+        if (WriterHash == 0 || SequenceNr == 0 || SequenceNr < record.DeletedTo) return true;
+        if (SequenceNr == record.DeletedTo) return record.DeletedWriter == 0 || record.DeletedWriter == WriterHash;
+        if (SequenceNr == record.Head && record.Writer == WriterHash) return true;
+        return SequenceNr == record.Earlier?.Head && record.Earlier.Writer == WriterHash ? true : null;
     }
 
     /// <summary>Whether <paramref name="stored"/> has the same sequence number but a different known writer.</summary>
-    public bool Contradicts(StoredEvent stored) => stored.SequenceNr == SequenceNr && stored.Writer != 0 && stored.Writer != Writer;
+    public bool Contradicts(StoredEvent stored) =>
+        stored.SequenceNr == SequenceNr && stored.WriterHash != 0 && stored.WriterHash != WriterHash;
 }

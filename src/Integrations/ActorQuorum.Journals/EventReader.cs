@@ -39,8 +39,9 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         if (entry is null) return null;
 
         // The entry has the offset of the record's last event, so subtract the number of events that follow the wanted one.
-        return SharedIndexEntry.Read(keys.AllIndex, entry).FindAll(next => next.RefersTo(id, record.LastSequenceNr)) is [var matching]
-            ? matching.LastOffset - record.Events.Count(next => next.SequenceNr > sequenceNr)
+        return SharedIndexEntry.Read(keys.AllIndex, entry).FindAll(
+            indexEntry => indexEntry.RefersTo(id, record.LastSequenceNr)) is [var matching]
+            ? matching.LastOffset - record.Events.Count(storedEvent => storedEvent.SequenceNr > sequenceNr)
             : null;
     }
 
@@ -61,7 +62,7 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
 
         var persistenceId = entry.Id.Text ?? record.LongId;
         var firstOffset = entry.LastOffset - record.Events.Count + 1;
-        return record.Events.Select((next, i) => new FoundEvent(firstOffset + i, persistenceId, next));
+        return record.Events.Select((storedEvent, i) => new FoundEvent(firstOffset + i, persistenceId, storedEvent));
     }
 
     /// <summary>
@@ -79,8 +80,11 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
                 var (last, record) = (PersistenceKeys.GetSequenceNr(entry.Key), EventRecord.TryDecode(entry, out var corruption));
                 if (corruption is not null) events.Add(StoredEvent.CreateCorrupt(last, corruption));
                 for (var i = 0; i < record?.Events.Count; i++)
-                    if (record.Events[i] is var next && next.SequenceNr >= from && next.SequenceNr <= to)
-                        events.Add(next);
+                {
+                    var stored = record.Events[i];
+                    if (stored.SequenceNr >= from && stored.SequenceNr <= to) events.Add(stored);
+                }
+
                 if (last >= to) break;
             }
 

@@ -68,25 +68,27 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
     {
         writer.Number(Epoch).Text(LongId).Number(Events.Count);
         StoredEvent? previous = null;
-        foreach (var next in Events)
+        foreach (var stored in Events)
         {
-            var hasSameMetadata = previous is not null && next.HasSameMetadata(previous);
-            writer.Number(next.SequenceNr - (previous?.SequenceNr ?? 0)).Number(next.Timestamp - (previous?.Timestamp ?? 0));
+            var hasSameMetadata = previous is not null && stored.HasSameMetadata(previous);
+            writer.Number(stored.SequenceNr - (previous?.SequenceNr ?? 0)).Number(stored.Timestamp - (previous?.Timestamp ?? 0));
             writer.Number(hasSameMetadata ? 0 : 1);
             if (!hasSameMetadata)
             {
-                writer.Text(next.WriterGuid).Text(next.Manifest).Number((uint)next.Payload.SerializerId).Text(next.Payload.Manifest);
-                writer.Number(next.Tags.Length);
-                foreach (var tag in next.Tags) writer.Text(tag);
+                writer.Text(stored.WriterGuid).Text(stored.Manifest).Number((uint)stored.Payload.SerializerId).Text(
+                    stored.Payload.Manifest);
+                writer.Number(stored.Tags.Length);
+                foreach (var tag in stored.Tags) writer.Text(tag);
             }
 
-            writer.Bytes(next.Payload.Bytes);
-            previous = next;
+            writer.Bytes(stored.Payload.Bytes);
+            previous = stored;
         }
 
         return writer;
     }
 
     /// <summary>Returns the distinct tags of all events.</summary>
-    public IReadOnlyCollection<string> GetTags() => Events is [var only] ? only.Tags : [.. Events.SelectMany(next => next.Tags).Distinct()];
+    public IReadOnlyCollection<string> GetTags() =>
+        Events is [var only] ? only.Tags : [.. Events.SelectMany(stored => stored.Tags).Distinct()];
 }

@@ -14,13 +14,13 @@ internal readonly record struct FoundEvent(long Offset, string PersistenceId, St
     public JournalPosition? Position { get; init; }
 
     /// <summary>The number of the cluster that issued <see cref="Offset"/>.</summary>
-    public int Cluster { get; init; }
+    public int ClusterIndex { get; init; }
 
     /// <summary>Whether this is no event, but the notice that the persistence ID was erased. Only projections receive notices.</summary>
-    public bool IsNotice { get; init; }
+    public bool IsErasureNotice { get; init; }
 
     public string OffsetText => Position?.ToString() ?? Offset.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Whether a query for a tag, or for all events if it is null, returns this. A corrupt event may have had any tag.</summary>
-    public bool HasTag(string? tag) => tag is null || IsNotice || Event.Tags.Contains(tag) || Event.Corruption is not null;
+    public bool HasTag(string? tag) => tag is null || IsErasureNotice || Event.Tags.Contains(tag) || Event.Corruption is not null;
 }

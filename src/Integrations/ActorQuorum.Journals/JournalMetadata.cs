@@ -7,7 +7,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals;
 
 /// <summary>Reads which offsets one cluster of a journal has issued, so that queries and projections can validate their own.</summary>
-internal sealed class JournalMetadata(QuorumStore store, PersistenceKeys keys, bool waitsForQuorum)
+internal sealed class JournalMetadata(QuorumStore store, PersistenceKeys keys, bool waitsForQuorum = false)
 {
     private readonly StoreReader _reader = new(store, waitsForQuorum);
 

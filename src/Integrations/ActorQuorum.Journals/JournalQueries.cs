@@ -75,10 +75,10 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     {
         var (id, events) = (KeyName.Of(persistenceId), new EventReader(_reader, keys));
 
-        // The state from earlier passes of the loop. A change reveals a restore (lastSeenOffset), an erasure (life) or a rollback
+        // The state from earlier passes of the loop. A change reveals a restore (lastSeenOffset), an erasure (incarnation) or a rollback
         // (knownRollback and knownHead).
         var lastSeenOffset = 0L;
-        (long CreatedAt, long ImportedTo)? life = null;
+        (long CreatedAt, long ImportedTo)? incarnation = null;
         long? knownRollback = null;
         KeyValue? knownHead = null;
         while (from <= to)
@@ -100,13 +100,13 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                 if (highest >= from && highest > 0) lastSeenOffset = issued.Last;
             }
 
-            if (highest > 0) life ??= (record.CreatedAt, record.ImportedTo);
+            if (highest > 0) incarnation ??= (record.CreatedAt, record.ImportedTo);
 
             // The ID was erased if its head key was created again, if a repair has replaced it, or if it ends before a known event.
-            if ((life is { } known && known != (record.CreatedAt, record.ImportedTo)) || (highest > 0 && highest < KnownHighest))
+            if ((incarnation is { } known && known != (record.CreatedAt, record.ImportedTo)) || (highest > 0 && highest < KnownHighest))
                 throw QueryErrors.Erased(persistenceId, from - 1);
             await foreach (var page in events.ReadAsync(id, from, Math.Min(to, highest), cancellationToken).AnyContext())
-                yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
+                yield return page.Select(stored => new FoundEvent(stored.SequenceNr, persistenceId, stored));
             if (!isLive || highest >= to) yield break;
             from = Math.Max(from, highest + 1);
             if (knownRollback != RolledBackAt) continue;
@@ -137,7 +137,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             var (issued, revision, repairs) = await Metadata.ReadOffsetsAndRepairsAsync(cancellationToken).AnyContext();
             if (!issued.Contains(offset)) throw QueryErrors.NotIssued(keys, issued, offset);
             harmlessTo ??= issued.Last;
-            repair = repairs.Find(next => next.Offset > harmlessTo && next.MayHaveTag(tag) && Slices.Contains(next.Slice)).Offset;
+            repair = repairs.Find(other => other.Offset > harmlessTo && other.MayHaveTag(tag) && Slices.Contains(other.Slice)).Offset;
             if (knownRollback != RolledBackAt)
             {
                 knownRollback = RolledBackAt;

@@ -18,12 +18,12 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
     /// The last stored event that the snapshot includes, which a recovery compares with the journal. Null unless the snapshot was saved by
     /// an actor that uses an ActorQuorum journal.
     /// </summary>
-    public EventFingerprint? Basis { get; init; }
+    public EventFingerprint? LastEvent { get; init; }
 
-    /// <summary>The key prefix of the journal that contains <see cref="Basis"/>.</summary>
+    /// <summary>The key prefix of the journal that contains <see cref="LastEvent"/>.</summary>
     public string Journal { get; init; } = "";
 
-    /// <summary>The persistence ID, if the key contains only its hash and <see cref="Basis"/> is set. Otherwise empty.</summary>
+    /// <summary>The persistence ID, if the key contains only its hash and <see cref="LastEvent"/> is set. Otherwise empty.</summary>
     public string LongId { get; init; } = "";
 
     public static SnapshotManifest Decode(KeyValue entry)
@@ -34,7 +34,10 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
         var manifest = new SnapshotManifest(timestamp, payload);
         if (reader.Number() is var bytes and > 0) manifest = manifest with { Upload = reader.Id(), ChunkedBytes = checked((int)bytes) };
         if (reader.IsAtEnd) return manifest;
-        manifest = manifest with { Basis = new(reader.Number(), reader.Fingerprint()), Journal = reader.Text(), LongId = reader.Text() };
+        manifest = manifest with
+        {
+            LastEvent = new(reader.Number(), reader.Fingerprint()), Journal = reader.Text(), LongId = reader.Text(),
+        };
         return PersistenceKeys.IsName(manifest.Journal) ? manifest : throw reader.Corrupt();
     }
 
@@ -43,7 +46,7 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
         var writer = new PackedWriter().Number(Timestamp.Ticks).Number((int)Timestamp.Kind)
             .Number((uint)Payload.SerializerId).Text(Payload.Manifest).Bytes(Payload.Bytes).Number(ChunkedBytes);
         if (Upload is { } upload) writer.Bytes(upload.ToByteArray(bigEndian: true));
-        if (Basis is { } basis) writer.Number(basis.SequenceNr).Fingerprint(basis.Writer).Text(Journal).Text(LongId);
+        if (LastEvent is { } lastEvent) writer.Number(lastEvent.SequenceNr).Fingerprint(lastEvent.WriterHash).Text(Journal).Text(LongId);
         return writer.ToValue();
     }
 }

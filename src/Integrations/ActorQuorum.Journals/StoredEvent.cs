@@ -13,7 +13,7 @@ internal sealed record StoredEvent(long SequenceNr, long Timestamp, string Write
     /// The fingerprint of the actor incarnation that wrote the event: the 32-bit FNV-1a hash of the UTF-16 code units of its writer GUID.
     /// It is zero only for a corrupt event.
     /// </summary>
-    public int Writer
+    public int WriterHash
     {
         get
         {

@@ -28,20 +28,20 @@ public sealed class ProjectionExampleTests
         // The example lacks the optional fields of a registration.
         var slot = (await admin.ReadAsync("view", default)).Single().Keys.Slot.Memory;
         await node.Store.PutAsync(slot, (byte[])[.. (await node.Store.GetAsync(slot))!.Value.Span, 7, 2]);
-        (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsIn, stored.HasQuery)).ShouldBe([(7, true)]);
+        (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsRaftClusterId, stored.HasQuery)).ShouldBe([(7, true)]);
 
         // An erased event with lease 9 and offset 300, and the defects, are negative skipped offsets, which release 0.12 preserves.
         var noted = (await admin.ReadAsync("view", default)).Single();
         var marker = ErasedInFlightEvent.Of(lease: 9, offset: 300);
-        var changed = noted with { Defects = Defects.MissedErasedEvents, ErasedInBatches = [marker] };
+        var changed = noted with { Defects = ReadModelDefects.MissedErasedEvents, ErasedInBatches = [marker] };
         await noted.TryReplaceAsync(changed with { Version = 3, HandlesErasuresSince = 4 }, default);
         Convert.ToHexString((await node.Store.GetAsync(slot))!.Value.Span)
             .ShouldEndWith("02" + "D4FDFFFFB7FFFFFFBF01" + "FEFFFFFFFFFFFFFFFF01" + "0700" + "010304");
         noted = (await admin.ReadAsync("view", default)).Single();
-        (noted.Defects, noted.Skipped.Count, noted.ErasedInBatches.Single()).ShouldBe((Defects.MissedErasedEvents, 0, marker));
+        (noted.Defects, noted.Skipped.Count, noted.ErasedInBatches.Single()).ShouldBe((ReadModelDefects.MissedErasedEvents, 0, marker));
 
         // An erasure removes the stored hashes of earlier erased IDs, and leaves a notice: the offset, the ID, and a zero.
-        var hashes = noted.Part.Keys.Key('f', noted.Keys.Name.Span);
+        var hashes = noted.Cluster.Keys.Key('f', noted.Keys.Name.Span);
         await node.Store.PutAsync((byte[])[.. hashes.Span, .. Convert.FromHexString("00000000DD6B3699FF0C53ADFC0C4EF400000006")], "");
         await new IdEraser(new(links, new("actorquorum")), "b").EraseAsync(waitsForFiles: false, default);
         (await node.Store.RangeAsync(StoreRange.StartingWith(hashes.Memory))).Count.ShouldBe(0);
@@ -49,8 +49,8 @@ public sealed class ProjectionExampleTests
         (Convert.ToHexString(notice.Key.Span[^10..]), Convert.ToHexString(notice.Value.Span)).ShouldBe(("01620000000000000000", "010162"));
 
         await node.Store.PutAsync("akka-projections/view/source", "actorquorum 7 3 -5");
-        var folder = await ProjectionFolder.ReadAsync(node.Store, "akka-projections/view/", default);
-        folder.Source.ShouldBe(new("actorquorum", RaftId: 7, Order: 3) { FormerRaftId = -5 });
+        var coordination = await ProjectionCoordination.ReadAsync(node.Store, "akka-projections/view/", default);
+        coordination.OffsetSource.ShouldBe(new("actorquorum", RaftClusterId: 7, LastResumeRequestId: 3) { FormerRaftClusterId = -5 });
     }
 
     [Theory]

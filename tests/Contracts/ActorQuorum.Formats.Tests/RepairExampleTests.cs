@@ -75,8 +75,8 @@ public sealed class RepairExampleTests : IAsyncLifetime, IDisposable
     {
         var stored = await ReadRegistrationAsync(journal);
 
-        (stored.HasQuery, stored.Slot.Tag, stored.Version).ShouldBe((true, SqlApplication.Tag, SqlApplication.Version));
-        (stored.Defects, stored.Counters.Erasures, stored.Counters.Losses).ShouldBe((Defects.None, 2, 0));
+        (stored.HasQuery, stored.Subscription.Tag, stored.Version).ShouldBe((true, SqlApplication.Tag, SqlApplication.Version));
+        (stored.Defects, stored.Counters.Erasures, stored.Counters.Losses).ShouldBe((ReadModelDefects.None, 2, 0));
     }
 
     [Theory]

@@ -92,8 +92,8 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
         Command.TryDecode(command, out _, out var request);
         if (JournalChange.Read(request) is not { Step: DeleteEventsStep { RequiresOwnership: false } step } change) return;
         if (step.To == DeleteEventsStep.Erasing || step is { Batch: null, Trim: null }) return;
-        var view = await new JournalRouter(Link(Clusters.Keys), change.Keys).GetViewAsync(default);
-        await DeleteMarkers.WriteAsync(view, view.Parts.Single(part => part.Name == name), step.Id, default);
+        var topology = await new JournalRouter(Link(Clusters.Keys), change.Keys).GetTopologyAsync(default);
+        await DeleteMarkers.WriteAsync(topology, topology.Clusters.Single(cluster => cluster.Name == name), step.Id, default);
     }
 
     private sealed class Gateway(FakeJournalClusters clusters, string name, Func<Task>? beforeRequest) : IStoreGateway

@@ -18,11 +18,11 @@ internal sealed class JournalProcess
 
     public JournalRouter Router { get; }
 
-    public ChainReader Reader { get; }
+    public MultiClusterEventReader Reader { get; }
 
-    public SlicedWriter Writer { get; }
+    public MultiClusterWriter Writer { get; }
 
-    public SlicedQueries Queries => new(Router, IsLive: false);
+    public MultiClusterQueries Queries => new(Router, IsLive: false);
 
     public static RecordWrite Record(string id, long first, int count = 1) =>
         TestEvents.Record(id, first, "t", Enumerable.Range(0, count).Select(i => $"payload of {id} {first + i}"));
@@ -41,7 +41,7 @@ internal sealed class JournalProcess
     public async Task<long[]> RecoverAsync(string id, long from = 1)
     {
         var recovery = await IdRecovery.BeginAsync(Router, new(id), default);
-        var pages = recovery.ReplayAsync(from, recovery.Head, default);
+        var pages = recovery.ReplayAsync(from, recovery.HighestSequenceNr, default);
         return await pages.SelectMany(page => page).Select(next => next.SequenceNr).ToArrayAsync();
     }
 

@@ -40,7 +40,7 @@ internal static class TestEvents
         foreach (var write in writes)
         {
             write.AddTo(request, new());
-            AppendBatch.WriteFingerprints(request, write.Writer, write.KnownWriter);
+            AppendBatch.WriteFingerprints(request, write.WriterHash, write.KnownWriterHash);
         }
 
         return Command.Encode(CommandKind.Append, request.Written, Caller.Process);

@@ -81,29 +81,32 @@ internal static class JournalBackupCommands
 
         // A view lists a journal's clusters (its parts) according to its stored cluster map. There is one view for the journal, and a
         // second if the snapshot store has its own key prefix. NextMove is set while a cluster is being added.
-        var views = await Task.WhenAll(connections.Select(connection => connection.Router.RequireAllAsync(CancellationToken.None)));
-        var names = views[0].Parts.Select(part => part.Name).ToList();
-        if (Array.Exists(views, view => view.Map?.NextMove is not null || !view.Parts.Select(part => part.Name).SequenceEqual(names)))
+        var topologies = await Task.WhenAll(connections.Select(connection => connection.Router.RequireAllAsync(CancellationToken.None)));
+        var names = topologies[0].Clusters.Select(cluster => cluster.Name).ToList();
+        if (Array.Exists(topologies, topology => topology.Map?.NextMove is not null
+            || !topology.Clusters.Select(cluster => cluster.Name).SequenceEqual(names)))
             throw Fail("adding a cluster has not finished for each key prefix. Run `aq journal grow` again");
         var index = new BackupIndex(Guid.NewGuid().ToString("N"), connections.ConvertAll(next => next.Router.Keys.Prefix), []);
-        var otherJournals = await FindOtherJournalsAsync(journal.Connection, views[0], index.KeyPrefixes);
+        var otherJournals = await FindOtherJournalsAsync(journal.Connection, topologies[0], index.KeyPrefixes);
         try
         {
             AtomicFile.CreateDirectory(folder, isPrivate: true);
-            foreach (var (_, name, recorded) in views[0].Parts.Select(part => part.Cluster))
+            foreach (var (_, name, recorded) in topologies[0].Clusters.Select(cluster => cluster.MapEntry))
             {
                 var client = journal.Connection.Connect(name, recorded.Split(','));
                 var sources = new BackupSources(client.Session, journal.Timeout, allowsStale: false, default);
                 await SnapshotDownload.SaveAsync(sources, BackupIndex.GetPath(folder, name), default);
 
                 // A journal on a single cluster has no map and no recorded endpoints, so use those of this command.
-                index.Endpoints[name] = recorded.Length > 0 || views[0].Map is not null ? recorded : string.Join(',', journal.Endpoints);
+                index.Endpoints[name] = recorded.Length > 0 || topologies[0].Map is not null
+                    ? recorded
+                    : string.Join(',', journal.Endpoints);
             }
 
-            foreach (var (connection, view) in connections.Zip(views))
-                if (await connection.Router.RequireAllAsync(CancellationToken.None) != view)
+            foreach (var (connection, topology) in connections.Zip(topologies))
+                if (await connection.Router.RequireAllAsync(CancellationToken.None) != topology)
                     throw Fail($"the journal's clusters changed during the backup. Delete {folder}, and run the command again");
-            var unchanged = (await FindOtherJournalsAsync(journal.Connection, views[0], index.KeyPrefixes)).Intersect(otherJournals)
+            var unchanged = (await FindOtherJournalsAsync(journal.Connection, topologies[0], index.KeyPrefixes)).Intersect(otherJournals)
                 .ToList();
             index.KeyPrefixes.AddRange(unchanged.Where(other => other.Version is not null).Select(other => other.Prefix));
             foreach (var prefix in otherJournals.Select(other => other.Prefix).Except(index.KeyPrefixes))
@@ -124,7 +127,7 @@ internal static class JournalBackupCommands
     /// of that journal, and is null otherwise.
     /// </summary>
     private static async Task<List<(string Prefix, long? Version)>> FindOtherJournalsAsync(
-        JournalConnection connection, JournalView own, List<string> known)
+        JournalConnection connection, JournalTopology own, List<string> known)
     {
         List<(string, long?)> found = [];
         foreach (var keys in await OtherPrefixes.ListAsync(connection.EntryStore, connection.Router.Keys))
@@ -133,13 +136,14 @@ internal static class JournalBackupCommands
             try
             {
                 using var other = await connection.OpenOtherAsync(keys);
-                if (other.Router.Current?.Map is null) continue;
-                var view = await other.Router.RequireAllAsync(CancellationToken.None);
+                if (other.Router.Topology?.Map is null) continue;
+                var topology = await other.Router.RequireAllAsync(CancellationToken.None);
 
                 // A share is the record that marks a cluster as part of a journal. Its RaftId is that cluster's ID.
-                var isIncluded = view.Map!.NextMove is null && view.Parts.All(
-                    part => own.Parts.Any(ours => ours.Name == part.Name && ours.Share?.RaftId == part.Share?.RaftId));
-                found.Add((keys.Prefix, isIncluded ? view.Version : null));
+                var isIncluded = topology.Map!.NextMove is null && topology.Clusters.All(
+                    cluster => own.Clusters.Any(
+                        ours => ours.Name == cluster.Name && ours.VerifiedAssignment?.RaftId == cluster.VerifiedAssignment?.RaftId));
+                found.Add((keys.Prefix, isIncluded ? topology.Version : null));
             }
             catch (Exception e) when (e is QuorumException or InvalidDataException)
             {

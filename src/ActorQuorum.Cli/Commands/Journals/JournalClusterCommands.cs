@@ -30,7 +30,7 @@ internal static class JournalClusterCommands
             var clusters = await JournalStatusPoll.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
             if (parsed.GetValue(id) is { } only)
             {
-                var chain = journal.Router.Current!.GetChain(KeyName.Of(only)).Select(part => part.Name).ToList();
+                var chain = journal.Router.Topology!.GetOwnerHistory(KeyName.Of(only)).Select(client => client.Name).ToList();
                 JournalOutput.PrintChain(only, chain, journal.Format);
                 clusters.RemoveAll(cluster => !chain.Contains(cluster.Name));
             }
@@ -73,12 +73,12 @@ internal static class JournalClusterCommands
         };
         return options.Attach(command, async (parsed, journal) =>
         {
-            RequireNewName(journal.Router.Current?.Map, parsed.GetRequiredValue(name), GetEndpoints(parsed));
+            RequireNewName(journal.Router.Topology?.Map, parsed.GetRequiredValue(name), GetEndpoints(parsed));
             await WarnIfLoginRequiredAsync(journal, parsed.GetRequiredValue(name));
             var growth = new JournalGrowth(journal.Router) { FirstEndpoints = string.Join(',', journal.Endpoints) };
             var relieved = parsed.GetValue(relieves);
             await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', GetEndpoints(parsed)), relieved, default);
-            var clusters = JournalStatusPoll.Describe(journal.Router.Current!);
+            var clusters = JournalStatusPoll.Describe(journal.Router.Topology!);
             JournalOutput.Print(clusters, journal.Format);
             if (relieved is not null && !clusters.Exists(cluster => cluster.Name == relieved && cluster.Slices == 0))
             {
@@ -131,12 +131,12 @@ internal static class JournalClusterCommands
     private static async Task WarnIfLoginRequiredAsync(OpenJournal journal, string name)
     {
         var added = journal.Connection.Connect(name, []);
-        if (journal.Router.Current?.Map?.Find(name) >= 0 || name == JournalMap.FirstClusterName) return;
+        if (journal.Router.Topology?.Map?.Find(name) >= 0 || name == JournalMap.FirstClusterName) return;
 
         // First read the cluster's journal record (its "share") with the command's credentials, so that an unreachable cluster is not
         // mistaken for one that needs a login.
-        var part = journal.Router.Open(new(0, name, ""));
-        await part.ReadShareAsync(part.Unqueued, CancellationToken.None);
+        var cluster = journal.Router.Open(new(0, name, ""));
+        await cluster.ReadAssignmentAsync(CancellationToken.None);
         using var anonymousClient = new QuorumClient(new QuorumClientOptions
         {
             Endpoints = [.. added.Endpoints.Select(endpoint => endpoint.Address)], RequestTimeout = s_anonymousReadTimeout,

@@ -132,13 +132,13 @@ internal static class JournalCommand
 
     private sealed record Journal(JournalRouter Router, OutputFormat Format)
     {
-        public SlicedBrowser Browser => new(Router);
+        public MultiClusterBrowser Browser => new(Router);
 
         /// <summary>
         /// Creates queries that tolerate gaps in the sequence numbers, so that an operator can see and export the remaining events of a
         /// persistence ID that has lost some.
         /// </summary>
-        public SlicedQueries Query(bool isLive) => new(Router, isLive) { ToleratesHoles = true };
+        public MultiClusterQueries Query(bool isLive) => new(Router, isLive) { ToleratesHoles = true };
     }
 
     /// <summary>The options with which <c>show</c> and <c>export</c> select events, and the query that they translate to.</summary>

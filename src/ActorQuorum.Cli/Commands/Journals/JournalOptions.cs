@@ -28,7 +28,7 @@ internal sealed record OpenJournal(JournalConnection Connection, OutputFormat Fo
     /// <summary>The snapshot store, if it has its own key prefix.</summary>
     public JournalConnection? SnapshotConnection { get; init; }
 
-    public SlicedSnapshots Snapshots => new(SnapshotConnection?.Router ?? Router, ChunkBytes, _ => Router);
+    public MultiClusterSnapshots Snapshots => new(SnapshotConnection?.Router ?? Router, ChunkBytes, _ => Router);
 }
 
 /// <summary>

@@ -19,7 +19,7 @@ internal sealed class JournalProjectionCommand
     private const string DeletedEventsWarning =
         "Actors have deleted events of this journal. A rebuilt read model will lack them, so it is degraded until you accept that.";
 
-    private static readonly TimeSpan s_stopTimeout = ProjectionPlan.StopGracePeriod + TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_stopTimeout = ProjectionSettings.StopGracePeriod + TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly Argument<string?> _name = new("name") { Description = "The projection's name.", Arity = ArgumentArity.ZeroOrOne };
@@ -70,7 +70,7 @@ internal sealed class JournalProjectionCommand
     private static async Task StopAsync(ProjectionAdmin admin, string name)
     {
         await admin.StopAsync(name, default);
-        for (var waited = TimeSpan.Zero; !(await admin.ReadAsync(name, default)).All(stored => stored.IsIdle); waited += s_pollInterval)
+        for (var waited = TimeSpan.Zero; !(await admin.ReadAsync(name, default)).All(each => each.IsIdle); waited += s_pollInterval)
         {
             if (waited > s_stopTimeout)
             {
@@ -108,7 +108,7 @@ internal sealed class JournalProjectionCommand
         if (actions > 0) await ExecuteActionAsync(parsed, admin, new(name!, journal.Router.Keys.Prefix));
         List<ProjectionReport> reports = [];
         foreach (var next in name is null ? names : [name]) reports.Add(await admin.DescribeAsync(next, default));
-        if (name is null) reports.RemoveAll(report => report.Clusters.All(stored => stored.Halt == Halt.Removed));
+        if (name is null) reports.RemoveAll(report => report.Clusters.All(registration => registration.StopReason == StopReason.Removed));
         ProjectionOutput.Print(reports, journal.Format);
     }
 
@@ -119,9 +119,9 @@ internal sealed class JournalProjectionCommand
         var (tag, _) => new(tag),
     };
 
-    private async Task ExecuteActionAsync(ParseResult parsed, ProjectionAdmin admin, Remedies projection)
+    private async Task ExecuteActionAsync(ParseResult parsed, ProjectionAdmin admin, OperatorAdvice advice)
     {
-        var name = projection.Name;
+        var name = advice.Name;
         if (parsed.GetValue(_stop))
         {
             if (await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEventsWarning);
@@ -144,7 +144,7 @@ internal sealed class JournalProjectionCommand
         else
         {
             // The remaining actions (--rebuild, --from and --continue) store an instruction that tells the workers where to resume.
-            await admin.OrderAsync(name, await ChooseTargetAsync(parsed, admin, projection), default, GetQuery(parsed));
+            await admin.RequestResumeAsync(name, await ChooseTargetAsync(parsed, admin, advice), default, GetQuery(parsed));
         }
     }
 
@@ -152,7 +152,7 @@ internal sealed class JournalProjectionCommand
     /// Returns the offset at which the projection should resume after <c>--rebuild</c> or <c>--from</c>, or null for <c>--continue</c>.
     /// Asks for confirmation first.
     /// </summary>
-    private async Task<JournalPosition?> ChooseTargetAsync(ParseResult parsed, ProjectionAdmin admin, Remedies projection)
+    private async Task<JournalPosition?> ChooseTargetAsync(ParseResult parsed, ProjectionAdmin admin, OperatorAdvice advice)
     {
         if (parsed.GetValue(_continue))
         {
@@ -168,10 +168,10 @@ internal sealed class JournalProjectionCommand
 
         // The operator prepares the read model for the new offset, for example by emptying it. A worker that is still running would add
         // events to it that are then replayed. Resuming at the end replays nothing, so it needs no check.
-        if (text != "end" && (await admin.ReadAsync(projection.Name, default)).Any(stored => stored.MayBeWorking))
+        if (text != "end" && (await admin.ReadAsync(advice.Name, default)).Any(registration => registration.MayBeWorking))
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"the projection may be running. Run `{projection.Command} --stop`, prepare its read model, and retry.");
+                ExitCode.Failed, $"the projection may be running. Run `{advice.Command} --stop`, prepare its read model, and retry.");
         }
 
         if (text != "end" && await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEventsWarning);

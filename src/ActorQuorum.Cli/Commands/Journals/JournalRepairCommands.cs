@@ -134,7 +134,7 @@ internal static class JournalRepairCommands
         }
         catch (InvalidLineException e)
         {
-            var subject = e.Item is ExportedEvent next ? $"event {next.Event.SequenceNr} of " : "";
+            var subject = e.Item is ExportedEvent exported ? $"event {exported.Event.SequenceNr} of " : "";
             throw EventFile.Invalid(path, e.Item.Line, $"{subject}'{TerminalText.Escape(e.Item.PersistenceId)}' {e.Message}");
         }
     }

@@ -98,7 +98,7 @@ public sealed class JournalAdmin
             await AddErrorContextAsync(adding, "add the cluster", name).ConfigureAwait(false);
         }
 
-        return JournalStatusPoll.Describe(_routers[0].Current!);
+        return JournalStatusPoll.Describe(_routers[0].Topology!);
     }
 
     /// <summary>
@@ -117,8 +117,8 @@ public sealed class JournalAdmin
             // Each cluster stores a copy of the map that assigns slices to clusters. A restored cluster's copy is outdated, and the usual
             // router would reject it, so use a router that accepts any map.
             var tolerant = new JournalRouter(_connections.Clusters, router.Keys) { AcceptsAnyMap = true };
-            if (router.Current?.Map is { } known) await tolerant.AdoptAsync(known).ConfigureAwait(false);
-            var growth = new JournalGrowth(tolerant) { KnowsOriginal = router.Current?.Map is not null };
+            if (router.Topology?.Map is { } known) await tolerant.AdoptAsync(known).ConfigureAwait(false);
+            var growth = new JournalGrowth(tolerant) { KnowsOriginal = router.Topology?.Map is not null };
             var accepting = growth.AcceptAsync(name, endpoints: null, cancellationToken);
             await AddErrorContextAsync(accepting, "accept the cluster", name).ConfigureAwait(false);
         }

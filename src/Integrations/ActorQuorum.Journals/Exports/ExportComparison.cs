@@ -16,11 +16,11 @@ internal static class ExportComparison
     /// operator may have edited them.
     /// </summary>
     public static async Task<string?> FindMissingAsync(
-        JournalRouter router, SlicedSnapshots snapshots, string persistenceId, IEnumerable<ExportItem> file,
+        JournalRouter router, MultiClusterSnapshots snapshots, string persistenceId, IEnumerable<ExportItem> file,
         CancellationToken cancellationToken)
     {
         var exported = file.Where(item => item.PersistenceId == persistenceId).Select(Identify).ToHashSet();
-        var reader = new ChainReader(router, isUrgent: false);
+        var reader = new MultiClusterEventReader(router, isUrgent: false);
         var before = await reader.FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext();
 
         // An erasure has already begun, so the ID can no longer be read or written, and there is nothing to compare.
@@ -37,9 +37,9 @@ internal static class ExportComparison
     /// </summary>
     private static (string Kind, long Number, long Ticks, int Writer)? Identify(ExportItem item) => item switch
     {
-        ExportedEvent { Event: var next } => ("event", next.SequenceNr, next.Timestamp, next.Writer),
-        ExportedSnapshot next => ("snapshot", next.SequenceNr, next.Whole.Timestamp.Ticks, 0),
-        ExportedRecord { Deleted.SequenceNr: > 0 and var last } => ("the delete up to event", last, 0, 0),
+        ExportedEvent { Event: var stored } => ("event", stored.SequenceNr, stored.Timestamp, stored.WriterHash),
+        ExportedSnapshot snapshot => ("snapshot", snapshot.SequenceNr, snapshot.Snapshot.Timestamp.Ticks, 0),
+        ExportTrailer { Deleted.SequenceNr: > 0 and var last } => ("the delete up to event", last, 0, 0),
         _ => null,
     };
 }

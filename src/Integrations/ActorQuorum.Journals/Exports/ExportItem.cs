@@ -17,7 +17,7 @@ internal sealed record ExportedEvent(FoundEvent Found) : ExportItem(Found.Persis
 
     /// <summary>
     /// A hash of the payload, multiplied by an odd number derived from the sequence number, so that swapping two payloads changes the sum.
-    /// An import compares the sum over a persistence ID's events with <see cref="ExportedRecord.Checksum"/> to detect edits.
+    /// An import compares the sum over a persistence ID's events with <see cref="ExportTrailer.Checksum"/> to detect edits.
     /// </summary>
     public long Checksum => BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(Event.Payload.Bytes)) * ((2 * Event.SequenceNr) + 1);
 }
@@ -25,18 +25,18 @@ internal sealed record ExportedEvent(FoundEvent Found) : ExportItem(Found.Persis
 /// <summary>An exported snapshot.</summary>
 /// <param name="PersistenceId">The persistence ID.</param>
 /// <param name="SequenceNr">The snapshot's sequence number.</param>
-/// <param name="Whole">The snapshot with its complete payload, even if it is stored in chunks.</param>
-internal sealed record ExportedSnapshot(string PersistenceId, long SequenceNr, SnapshotManifest Whole) : ExportItem(PersistenceId);
+/// <param name="Snapshot">The snapshot with its complete payload, even if it is stored in chunks.</param>
+internal sealed record ExportedSnapshot(string PersistenceId, long SequenceNr, SnapshotManifest Snapshot) : ExportItem(PersistenceId);
 
 /// <summary>
-/// The closing line of a persistence ID that has snapshots or deleted events. It describes the deleted events, which the export does not
+/// The last line of a persistence ID that has snapshots or deleted events. It describes the deleted events, which the export does not
 /// contain.
 /// </summary>
 /// <param name="PersistenceId">The persistence ID.</param>
 /// <param name="Deleted">The last deleted event.</param>
 /// <param name="NeedsSnapshot">Whether a snapshot replaces the deleted events.</param>
 /// <param name="Checksum">The sum of <see cref="ExportedEvent.Checksum"/> over the ID's exported events.</param>
-internal sealed record ExportedRecord(string PersistenceId, EventFingerprint Deleted, bool NeedsSnapshot, long Checksum)
+internal sealed record ExportTrailer(string PersistenceId, EventFingerprint Deleted, bool NeedsSnapshot, long Checksum)
     : ExportItem(PersistenceId);
 
 /// <summary>

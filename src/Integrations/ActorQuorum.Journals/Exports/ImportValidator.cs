@@ -20,8 +20,8 @@ internal sealed class ImportedId(IdLocation location)
     /// <summary>The highest sequence number in the journal. It rises during the import.</summary>
     public long Head { get; set; } = location.Record.Head;
 
-    /// <summary>The writer fingerprint (a hash that identifies the actor incarnation) of the journal's last event.</summary>
-    public int Writer { get; set; } = location.Record.Writer;
+    /// <summary>The writer hash (a hash that identifies the actor incarnation) of the journal's last event.</summary>
+    public int WriterHash { get; set; } = location.Record.Writer;
 
     /// <summary>
     /// Whether the journal had no events for this ID, or only those from an earlier run of the same import. That run has recorded the
@@ -29,8 +29,8 @@ internal sealed class ImportedId(IdLocation location)
     /// </summary>
     public bool HasOnlyImportedEvents => location.Record.Head == 0 || location.Record.ImportedTo == Highest;
 
-    /// <summary>The ID's closing line in the file, which describes its deleted events, or null.</summary>
-    public ExportedRecord? Record { get; set; }
+    /// <summary>The ID's trailer in the file, which describes its deleted events, or null.</summary>
+    public ExportTrailer? Trailer { get; set; }
 
     /// <summary>The ID's first event in the file, without its payload.</summary>
     public ExportedEvent? First { get; set; }
@@ -39,9 +39,9 @@ internal sealed class ImportedId(IdLocation location)
     public long Last { get; set; }
 
     /// <summary>
-    /// The writer fingerprint of the file's event whose sequence number is <see cref="Head"/>, or zero if the file has no such event.
+    /// The writer hash of the file's event whose sequence number is <see cref="Head"/>, or zero if the file has no such event.
     /// </summary>
-    public int WriterAtHead { get; set; }
+    public int WriterHashAtHead { get; set; }
 
     /// <summary>The sum of the checksums of the ID's events in the file.</summary>
     public long Checksum { get; set; }
@@ -64,16 +64,14 @@ internal sealed class ImportedId(IdLocation location)
     /// <summary>The sequence numbers of the ID's snapshots in the file.</summary>
     public List<long> Snapshots => field ??= [];
 
-    /// <summary>The sequence number of the last deleted event according to the closing line, or zero.</summary>
-    public long DeletedTo => Record?.Deleted.SequenceNr ?? 0;
+    /// <summary>The sequence number of the last deleted event according to the trailer, or zero.</summary>
+    public long DeletedTo => Trailer?.Deleted.SequenceNr ?? 0;
 
     /// <summary>The ID's highest sequence number according to the file, even if that event is deleted.</summary>
     public long Highest => Math.Max(Last, DeletedTo);
 
-    /// <summary>
-    /// Whether the operator has edited the ID's events in the file, so that they no longer match the closing line's checksum.
-    /// </summary>
-    public bool IsEdited => Record is not null && Record.Checksum != Checksum;
+    /// <summary>Whether the operator has edited the ID's events in the file, so that they no longer match the trailer's checksum.</summary>
+    public bool IsEdited => Trailer is not null && Trailer.Checksum != Checksum;
 
     /// <summary>
     /// Whether to import the snapshot with this sequence number. An actor that recovers from a snapshot skips the earlier events, and would
@@ -88,11 +86,7 @@ internal sealed class ImportedId(IdLocation location)
 /// The validation pass of <see cref="JournalImport"/>: compares the whole file with the journal before anything is stored. Each persistence
 /// ID's events must be in order, must equal those that are already stored, and must continue the stored history.
 /// </summary>
-/// <remarks>
-/// An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one (<c>DeletedTo</c>). An erasure
-/// permanently removes all data of a persistence ID, which can then be reused.
-/// </remarks>
-internal sealed class ImportValidator(ChainReader reader)
+internal sealed class ImportValidator(MultiClusterEventReader reader)
 {
     public Dictionary<string, ImportedId> Ids { get; } = [];
 
@@ -110,8 +104,8 @@ internal sealed class ImportValidator(ChainReader reader)
         }
 
         foreach (var item in page) Add(item, Ids[item.PersistenceId]);
-        var known = page.OfType<ExportedEvent>().Where(next => next.Event.SequenceNr <= Ids[next.PersistenceId].Head);
-        var comparing = known.GroupBy(next => next.PersistenceId).Select(events => CompareAsync([.. events], cancellationToken));
+        var known = page.OfType<ExportedEvent>().Where(exported => exported.Event.SequenceNr <= Ids[exported.PersistenceId].Head);
+        var comparing = known.GroupBy(exported => exported.PersistenceId).Select(events => CompareAsync([.. events], cancellationToken));
         await Task.WhenAll(comparing).AnyContext();
     }
 
@@ -121,7 +115,7 @@ internal sealed class ImportValidator(ChainReader reader)
     {
         foreach (var id in Ids.Values.Where(id => id.Head > 0 && id.Highest > id.Head))
         {
-            var line = (ExportItem?)id.First ?? id.Record!;
+            var line = (ExportItem?)id.First ?? id.Trailer!;
 
             // The file starts at its first event or, without events, after the deleted ones. The journal must reach that point.
             if ((id.First?.Event.SequenceNr - 1 ?? id.DeletedTo) > id.Head)
@@ -135,7 +129,7 @@ internal sealed class ImportValidator(ChainReader reader)
             if (id.ContinuedTo < id.DeletedTo)
             {
                 throw new InvalidLineException(
-                    id.Record!, $"would leave a gap, because the file lacks the deleted event {id.ContinuedTo + 1}. Erase the ID first");
+                    id.Trailer!, $"would leave a gap, because the file lacks the deleted event {id.ContinuedTo + 1}. Erase the ID first");
             }
 
             if (!id.HasOnlyImportedEvents && !await ContinuesAsync(id, cancellationToken).AnyContext())
@@ -145,12 +139,12 @@ internal sealed class ImportValidator(ChainReader reader)
 
     /// <summary>
     /// Whether the file has the same writer as the journal for the journal's last event. If the file does not name that writer (zero), it
-    /// is trusted only if it has no closing line, and thus merely adds later events.
+    /// is trusted only if it has no trailer, and thus merely adds later events.
     /// </summary>
     private async Task<bool> ContinuesAsync(ImportedId id, CancellationToken cancellationToken)
     {
-        var writer = id.WriterAtHead == 0 && id.DeletedTo == id.Head ? id.Record!.Deleted.Writer : id.WriterAtHead;
-        if (writer == 0) return id.Record is null;
+        var writer = id.WriterHashAtHead == 0 && id.DeletedTo == id.Head ? id.Trailer!.Deleted.WriterHash : id.WriterHashAtHead;
+        if (writer == 0) return id.Trailer is null;
         return await reader.ConfirmsAsync(id.Location, new(id.Head, writer), cancellationToken).AnyContext();
     }
 
@@ -161,22 +155,22 @@ internal sealed class ImportValidator(ChainReader reader)
     {
         switch (item)
         {
-            case ExportedEvent { Event.SequenceNr: var number } next:
+            case ExportedEvent { Event.SequenceNr: var number } exported:
                 const string Rule = "List the events of a persistence ID in order, and each only once";
                 if (number <= id.Last) throw new InvalidLineException(item, $"follows event {id.Last}. {Rule}");
                 id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
-                id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
+                id.First ??= exported with { Found = exported.Found with { Event = exported.Event with { Payload = default } } };
                 id.Last = number;
-                if (number > id.Head) id.NewTags.UnionWith([.. next.Event.Tags, null]);
+                if (number > id.Head) id.NewTags.UnionWith([.. exported.Event.Tags, null]);
                 if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
-                if (number == id.Head) id.WriterAtHead = next.Event.Writer;
-                id.Checksum += next.Checksum;
+                if (number == id.Head) id.WriterHashAtHead = exported.Event.WriterHash;
+                id.Checksum += exported.Checksum;
                 break;
             case ExportedSnapshot snapshot:
                 id.Snapshots.Add(snapshot.SequenceNr);
                 break;
-            case ExportedRecord record:
-                id.Record = record;
+            case ExportTrailer trailer:
+                id.Trailer = trailer;
                 break;
             case ExportedLoss loss:
                 throw new InvalidLineException(item, $"has lost events: {loss.Problem}. Add them, and remove this line");
@@ -185,7 +179,7 @@ internal sealed class ImportValidator(ChainReader reader)
 
     private async Task CompareAsync(List<ExportedEvent> events, CancellationToken cancellationToken)
     {
-        var wanted = events.ToDictionary(next => next.Event.SequenceNr);
+        var wanted = events.ToDictionary(exported => exported.Event.SequenceNr);
         var id = KeyName.Of(events[0].PersistenceId);
         var pages = reader.ReadAsync(id, events[0].Event.SequenceNr, events[^1].Event.SequenceNr, cancellationToken);
         await foreach (var stored in pages.SelectMany(page => page).AnyContext())

@@ -19,25 +19,18 @@ namespace ActorQuorum.Journals.Exports;
 /// <list type="number">
 /// <item>Export the events of all IDs in offset order.</item>
 /// <item>Add the IDs that this scan has not seen, such as those with only snapshots.</item>
-/// <item>For each ID, export the events written since the scan, its snapshots, and a closing line that describes its deleted events.</item>
-/// <item>Read the ID's record (its highest sequence number and delete state) again. Repeat the previous step if a concurrent delete or a
+/// <item>For each ID, export the events written since the scan, its snapshots, and a trailer that describes its deleted events.</item>
+/// <item>Read the ID's <see cref="IdRecord"/> again. Repeat the previous step if a concurrent delete or a
 /// move to another cluster has interfered, and fail if an erasure or a restore has replaced the ID's history.</item>
 /// </list>
-/// <para>Terms:</para>
-/// <list type="bullet">
-/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
-/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
-/// <item>An ID moves when its slice is reassigned to another cluster, its new owner. Its stored events stay in the former owner.</item>
-/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
-/// </list>
 /// </remarks>
-internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapshots)
+internal sealed class JournalExport(JournalRouter router, MultiClusterSnapshots snapshots)
 {
     private const int MaxConcurrentIds = 16;
     private const int MaxAttempts = 10;
     private const string UnknownIdMessage = "this is the SHA-256 hash of a long persistence ID whose text is not stored. Export it by name";
 
-    private readonly ChainReader _reader = new(router, isUrgent: false);
+    private readonly MultiClusterEventReader _reader = new(router, isUrgent: false);
     private readonly Dictionary<string, IdProgress> _ids = [];
 
     /// <summary>
@@ -47,7 +40,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
     public async IAsyncEnumerable<ExportItem> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var queries = new SlicedQueries(router, IsLive: false);
+        var queries = new MultiClusterQueries(router, IsLive: false);
         await foreach (var page in queries.ByTagAsync(null, JournalPosition.Start, cancellationToken).AnyContext())
         {
             List<FoundEvent> events = [.. page];
@@ -78,7 +71,8 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     private async Task AddIdsWithoutEventsAsync()
     {
         var hashed = _ids.Keys.Select(KeyName.Of).Where(id => id.IsHashed).Select(id => new Bytes(id.Memory)).ToHashSet();
-        var ids = new SlicedBrowser(snapshots.Router).ListSnapshotIdsAsync().Concat(new SlicedBrowser(router).ListMovedIdsAsync());
+        var ids = new MultiClusterBrowser(snapshots.Router).ListSnapshotIdsAsync().Concat(
+            new MultiClusterBrowser(router).ListMovedIdsAsync());
         await foreach (var id in ids.AnyContext())
         {
             if (id.IsHashed && hashed.Contains(new(id.Memory))) continue;
@@ -89,9 +83,10 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
     private async Task<string?> FindLongIdAsync(KeyName id)
     {
-        var listed = await snapshots.Router.RunAsync(view => snapshots.ListMetadataAsync(view, id, SnapshotCriteria.All, default), default)
+        var listed = await snapshots.Router.RunAsync(
+            topology => snapshots.ListMetadataAsync(topology, id, SnapshotCriteria.All, default), default)
             .AnyContext();
-        return listed.Select(next => next.Manifest.LongId).FirstOrDefault(text => text.Length > 0);
+        return listed.Select(snapshot => snapshot.Manifest.LongId).FirstOrDefault(text => text.Length > 0);
     }
 
     /// <summary>
@@ -101,8 +96,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     private async Task BeginAsync(string persistenceId, IdProgress progress, CancellationToken cancellationToken)
     {
         var location = await FindAsync(persistenceId, cancellationToken).AnyContext();
-        var chain = await _reader.FindChainAsync(location, 1, location.Record.Head, cancellationToken).AnyContext();
-        progress.ClusterRanges = chain.Ranges.ConvertAll(next => (router.Current!.Map?.Find(next.Part.Name) ?? 0, next.First, next.Last));
+        var placement = await _reader.FindPlacementAsync(location, 1, location.Record.Head, cancellationToken).AnyContext();
+        progress.ClusterRanges = placement.Ranges.ConvertAll(
+            range => (router.Topology!.Map?.Find(range.Cluster.Name) ?? 0, range.First, range.Last));
     }
 
     private async Task<IdLocation> FindAsync(string persistenceId, CancellationToken cancellationToken)
@@ -129,31 +125,32 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var isSameHistory = await _reader.HasAsync(location, progress.Last, cancellationToken).AnyContext();
 
             // If the ID was erased and reused during the scan, the first and last exported events can be from different histories.
-            if (isSameHistory && progress.FirstWriter != progress.Last.Writer)
-                isSameHistory = await _reader.HasAsync(location, new(progress.First, progress.FirstWriter), cancellationToken).AnyContext();
-            if (isSameHistory) isSameHistory = await _reader.HasAsync(location, progress.SnapshotBasis, cancellationToken).AnyContext();
+            if (isSameHistory && progress.FirstWriterHash != progress.Last.WriterHash)
+                isSameHistory = await _reader.HasAsync(location, new(progress.First, progress.FirstWriterHash), cancellationToken)
+                    .AnyContext();
+            if (isSameHistory)
+                isSameHistory = await _reader.HasAsync(location, progress.LastEventInSnapshots, cancellationToken).AnyContext();
 
-            // The chain lists which cluster holds which of the ID's sequence numbers.
-            var chain = await _reader.FindChainAsync(location, 1, record.Head, cancellationToken).AnyContext();
-            if ((!isSameHistory && !chain.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
-            await foreach (var page in _reader.ReadAsync(location.Id, After(chain, progress.Last.SequenceNr), cancellationToken)
+            var placement = await _reader.FindPlacementAsync(location, 1, record.Head, cancellationToken).AnyContext();
+            if ((!isSameHistory && !placement.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
+            await foreach (var page in _reader.ReadAsync(location.Id, After(placement, progress.Last.SequenceNr), cancellationToken)
                 .AnyContext())
-                foreach (var next in page)
-                    yield return progress.Add(new(FoundEvent.NoOffset, persistenceId, next));
+                foreach (var stored in page)
+                    yield return progress.Add(new(FoundEvent.NoOffset, persistenceId, stored));
             await foreach (var snapshot in ReadSnapshotsAsync(persistenceId, location, progress, cancellationToken).AnyContext())
                 yield return snapshot;
 
-            if (await HasReappearedAsync(location, chain, progress.GetMissingTo(record), cancellationToken).AnyContext())
+            if (await HasReappearedAsync(location, placement, progress.GetMissingTo(record), cancellationToken).AnyContext())
                 throw Fail(persistenceId, RecordErrors.Changed());
 
-            // Read the record again to see what has changed during the reads. Part is the cluster that holds the record.
+            // Read the record again to see what has changed during the reads.
             var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
-            var wasRecreated = later.Part.Name == location.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
+            var wasRecreated = later.Cluster.Name == location.Cluster.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
 
             // Create revisions of different clusters are not comparable. If the ID has moved to another cluster, an erasure is instead
             // assumed when the record's writer has changed, and the last exported event is not from the original record's writer either.
-            var hasDifferentLastWriter = later.Part != location.Part && later.Record.Writer != record.Writer
-                && progress.Last.SequenceNr == record.Head && progress.Last.Writer != record.Writer && record.Writer != 0;
+            var hasDifferentLastWriter = later.Cluster != location.Cluster && later.Record.Writer != record.Writer
+                && progress.Last.SequenceNr == record.Head && progress.Last.WriterHash != record.Writer && record.Writer != 0;
             if (wasRecreated || hasDifferentLastWriter || later.Record.Head < record.Head)
                 throw Fail(persistenceId, RecordErrors.Changed());
 
@@ -171,7 +168,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             // can hold state that no event has.
             var isReplacingSnapshots = progress.HasMissedSnapshot || (progress.HasNewerSnapshot && later.Record != record);
             var mayHaveSnapshot = later.Record != record || (progress.HasMissedSnapshot && attempt < MaxAttempts);
-            var hasMoved = later.Part.Name != location.Part.Name;
+            var hasMoved = later.Cluster.Name != location.Cluster.Name;
             var isOutdated = hasMoved || later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
             location = later;
             var lacksAllSnapshots = isReplacingSnapshots && progress.Snapshots.Count == 0;
@@ -180,10 +177,10 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
                 Problems[persistenceId] = "its snapshots are incomplete, or keep changing. Stop its actor, and export it again";
             var missingTo = progress.GetMissingTo(record);
 
-            // The ID's reads are final. Check for a lost snapshot, and write the closing line.
-            if (chain.Problem is null && await FindLossAsync(location, record, progress, cancellationToken).AnyContext() is { } loss)
-                chain = new(chain.Ranges, missingTo, loss);
-            if (CreateClosingItem(persistenceId, record, chain, progress) is { } last) yield return last;
+            // The ID's reads are final. Check for a lost snapshot, and write the trailer.
+            if (placement.Problem is null && await FindLossAsync(location, record, progress, cancellationToken).AnyContext() is { } loss)
+                placement = new(placement.Ranges, missingTo, loss);
+            if (CreateTrailer(persistenceId, record, placement, progress) is { } last) yield return last;
             yield break;
         }
     }
@@ -196,39 +193,39 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     private Task<QuorumException?> FindLossAsync(
         IdLocation location, IdRecord record, IdProgress progress, CancellationToken cancellationToken) =>
         progress.GetMissingTo(record) > Math.Max(record.DeletedTo, progress.NewestSnapshot)
-            ? DeleteMarkers.FindLossAsync(location, snapshots.Router.Current, cancellationToken)
-            : DeleteMarkers.FindMovedLossAsync(location, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Current, cancellationToken);
+            ? DeleteMarkers.FindLossAsync(location, snapshots.Router.Topology, cancellationToken)
+            : DeleteMarkers.FindMovedLossAsync(
+                location, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Topology, cancellationToken);
 
     /// <summary>
     /// Whether an event that the scan found deleted exists again. A restore can bring the event back, and lose the snapshot that replaced
     /// it.
     /// </summary>
-    private async Task<bool> HasReappearedAsync(IdLocation location, EventChain chain, long sequenceNr, CancellationToken cancellationToken)
+    private async Task<bool> HasReappearedAsync(
+        IdLocation location, EventPlacement placement, long sequenceNr, CancellationToken cancellationToken)
     {
         if (sequenceNr <= location.Record.DeletedTo) return false;
-        var holders = chain.Ranges.Where(next => next.First <= sequenceNr && sequenceNr <= next.Last);
-        var only = chain with { Ranges = [.. holders.Select(next => next with { First = sequenceNr, Last = sequenceNr })] };
+        var holders = placement.Ranges.Where(range => range.First <= sequenceNr && sequenceNr <= range.Last);
+        var only = placement with { Ranges = [.. holders.Select(range => range with { First = sequenceNr, Last = sequenceNr })] };
         return await _reader.ReadAsync(location.Id, only, cancellationToken).SelectMany(page => page).AnyAsync(cancellationToken)
             .AnyContext();
     }
 
-    private static EventChain After(EventChain chain, long sequenceNr) => chain with
+    private static EventPlacement After(EventPlacement placement, long sequenceNr) => placement with
     {
-        Ranges = chain.Ranges.ConvertAll(next => next with { First = Math.Max(next.First, sequenceNr + 1) }),
+        Ranges = placement.Ranges.ConvertAll(range => range with { First = Math.Max(range.First, sequenceNr + 1) }),
     };
 
-    /// <summary>
-    /// Returns the closing line of a persistence ID, which describes its deleted or lost events, or null if it needs none.
-    /// </summary>
-    private ExportItem? CreateClosingItem(string persistenceId, IdRecord record, EventChain chain, IdProgress progress)
+    /// <summary>Returns the trailer of a persistence ID, which describes its deleted or lost events, or null if it needs none.</summary>
+    private ExportItem? CreateTrailer(string persistenceId, IdRecord record, EventPlacement placement, IdProgress progress)
     {
         // An earlier cluster has lost events. If an exported snapshot covers them, export them as deleted, and otherwise as lost.
-        if (chain.Problem is { } problem)
+        if (placement.Problem is { } problem)
         {
-            var unavailableTo = Math.Max(chain.LostTo, progress.GetMissingTo(record));
-            if (progress.NewestSnapshot >= chain.LostTo)
-                return new ExportedRecord(
-                    persistenceId, new(unavailableTo, Writer: 0), progress.NewestSnapshot >= unavailableTo, progress.Checksum);
+            var unavailableTo = Math.Max(placement.LostTo, progress.GetMissingTo(record));
+            if (progress.NewestSnapshot >= placement.LostTo)
+                return new ExportTrailer(
+                    persistenceId, new(unavailableTo, WriterHash: 0), progress.NewestSnapshot >= unavailableTo, progress.Checksum);
             return new ExportedLoss(persistenceId, Problems[persistenceId] = problem.Message);
         }
 
@@ -238,9 +235,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         // A delete from below feature level 10 is not noted in the record.
         var missingTo = progress.GetMissingTo(record);
         if (missingTo > record.DeletedTo)
-            return new ExportedRecord(persistenceId, new(missingTo, 0), progress.NewestSnapshot >= missingTo, progress.Checksum);
+            return new ExportTrailer(persistenceId, new(missingTo, 0), progress.NewestSnapshot >= missingTo, progress.Checksum);
         if (record.DeletedTo == 0 && progress.Snapshots.Count == 0) return null;
-        return new ExportedRecord(persistenceId, new(record.DeletedTo, record.DeletedWriter), record.NeedsSnapshot, progress.Checksum);
+        return new ExportTrailer(persistenceId, new(record.DeletedTo, record.DeletedWriter), record.NeedsSnapshot, progress.Checksum);
     }
 
     /// <summary>
@@ -250,22 +247,25 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         string persistenceId, IdLocation location, IdProgress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var listed = await snapshots.Router.RunAsync(
-            view => snapshots.ListMetadataAsync(view, location.Id, SnapshotCriteria.All, cancellationToken), cancellationToken)
+            topology => snapshots.ListMetadataAsync(topology, location.Id, SnapshotCriteria.All, cancellationToken), cancellationToken)
                 .AnyContext();
         progress.HasMissedSnapshot = false;
-        progress.HasNewerSnapshot = listed.Exists(next => next.Manifest.Basis?.SequenceNr > location.Record.Head);
-        foreach (var next in listed.Where(next => !progress.Snapshots.Contains(next.SequenceNr)))
+        progress.HasNewerSnapshot = listed.Exists(snapshot => snapshot.Manifest.LastEvent?.SequenceNr > location.Record.Head);
+        foreach (var snapshot in listed.Where(snapshot => !progress.Snapshots.Contains(snapshot.SequenceNr)))
         {
-            if (next.Manifest.Basis is { } basis && !await _reader.HasAsync(location, basis, cancellationToken).AnyContext()) continue;
-            if (await snapshots.ReadWholeAsync(location.Id, next, cancellationToken).AnyContext() is not { } whole)
+            if (snapshot.Manifest.LastEvent is { } lastEvent && !await _reader.HasAsync(
+                location, lastEvent, cancellationToken).AnyContext())
+                continue;
+            if (await snapshots.ReadWholeAsync(location.Id, snapshot, cancellationToken).AnyContext() is not { } whole)
             {
                 progress.HasMissedSnapshot = true;
                 continue;
             }
 
-            progress.Snapshots.Add(next.SequenceNr);
-            if (whole.Basis?.SequenceNr > progress.SnapshotBasis.SequenceNr) progress.SnapshotBasis = whole.Basis.Value;
-            yield return new(persistenceId, next.SequenceNr, whole);
+            progress.Snapshots.Add(snapshot.SequenceNr);
+            if (whole.LastEvent?.SequenceNr > progress.LastEventInSnapshots.SequenceNr)
+                progress.LastEventInSnapshots = whole.LastEvent.Value;
+            yield return new(persistenceId, snapshot.SequenceNr, whole);
         }
     }
 
@@ -278,7 +278,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         /// <summary>The sequence number of the first exported event, or zero if there is none.</summary>
         public long First { get; private set; }
 
-        public int FirstWriter { get; private set; }
+        public int FirstWriterHash { get; private set; }
 
         public EventFingerprint Last { get; private set; }
 
@@ -286,7 +286,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         /// The last event that the exported snapshots include. If all events are deleted, it is the only way to detect that the ID was
         /// erased and reused.
         /// </summary>
-        public EventFingerprint SnapshotBasis { get; set; }
+        public EventFingerprint LastEventInSnapshots { get; set; }
 
         public long Checksum { get; private set; }
 
@@ -311,15 +311,15 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         public long GetMissingTo(IdRecord record) =>
             First == 0 || (Last.SequenceNr < record.Head && NewestSnapshot >= record.Head) ? record.Head : First - 1;
 
-        public bool ShouldExport(FoundEvent found) => found.Event.SequenceNr is var number && number > Last.SequenceNr
-            && ClusterRanges!.Exists(next => next.Cluster == found.Cluster && number >= next.First && number <= next.Last);
+        public bool ShouldExport(FoundEvent found) => found.Event.SequenceNr > Last.SequenceNr && ClusterRanges!.Exists(range =>
+            range.Cluster == found.ClusterIndex && found.Event.SequenceNr >= range.First && found.Event.SequenceNr <= range.Last);
 
         public ExportedEvent Add(FoundEvent found)
         {
             var exported = new ExportedEvent(found);
-            if (First == 0) FirstWriter = found.Event.Writer;
+            if (First == 0) FirstWriterHash = found.Event.WriterHash;
             if (First == 0) First = found.Event.SequenceNr;
-            Last = new(found.Event.SequenceNr, found.Event.Writer);
+            Last = new(found.Event.SequenceNr, found.Event.WriterHash);
             Checksum += exported.Checksum;
             return exported;
         }

@@ -23,32 +23,24 @@ namespace ActorQuorum.Journals.Exports;
 /// import.</item>
 /// <item>Write the events, and then the snapshots.</item>
 /// </list>
-/// <para>Terms:</para>
-/// <list type="bullet">
-/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
-/// (<c>DeletedTo</c>).</item>
-/// <item>An event's writer is a hash that identifies the actor incarnation that stored it. Zero means unknown.</item>
-/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
-/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
-/// </list>
 /// </remarks>
 /// <param name="router">The journal.</param>
 /// <param name="snapshots">The journal's snapshot store.</param>
 /// <param name="read">Reads the file from its start.</param>
-internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapshots, Func<IEnumerable<ExportItem>> read)
+internal sealed class JournalImport(JournalRouter router, MultiClusterSnapshots snapshots, Func<IEnumerable<ExportItem>> read)
 {
     private const int PageItems = 500;
     private const int PageBytes = 4 << 20;
     private const int OverheadBytes = 500;
     private const int MaxConcurrentIds = 64;
 
-    private readonly ChainReader _reader = new(router, isUrgent: false) { ToleratesHoles = true };
+    private readonly MultiClusterEventReader _reader = new(router, isUrgent: false) { ToleratesHoles = true };
 
     /// <summary>
-    /// A random writer fingerprint for the imported events, so that an actor that has kept running cannot mistake edited events for its
+    /// A random writer hash for the imported events, so that an actor that has kept running cannot mistake edited events for its
     /// own.
     /// </summary>
-    private readonly int _writer = (int)(Scheduler.NewId() | 1);
+    private readonly int _writerHash = (int)(Scheduler.NewId() | 1);
 
     private Dictionary<string, ImportedId> _ids = [];
 
@@ -95,22 +87,22 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         await ApplyChoiceAsync(cancellationToken).AnyContext();
         var newIds = _ids.Where(id => id.Value.Head == 0 && (id.Value.Highest > 0 || id.Value.Location.Record.AwaitsRepair)).ToList();
 
-        // The new IDs' slices may still be moving between clusters. Finish copying their records to the new owner (settle them), so that no
+        // The new IDs' slices may still be moving between clusters. Finish copying their records to the new owner, so that no
         // late copy of an old record can arrive during the import. One call covers all moved slices of a cluster, so pick one ID per
-        // cluster. A chain of several clusters means that the ID's slice has moved.
+        // cluster. More than one owner means that the ID's slice has moved.
         foreach (var location in newIds.Select(id => id.Value.Location)
-            .DistinctBy(location => (location.Part, location.View.GetChain(location.Id).Count > 1)))
-            await new RecordMover(router).SettleSliceAsync(location.Id, cancellationToken).AnyContext();
+            .DistinctBy(location => (location.Cluster, location.Topology.GetOwnerHistory(location.Id).Count > 1)))
+            await new IdRecordMover(router).CompleteMovesToOwnerAsync(location.Id, cancellationToken).AnyContext();
         foreach (var ids in newIds.Chunk(MaxConcurrentIds))
             await Task.WhenAll(ids.Select(id => BeginAsync(id.Key, id.Value, cancellationToken))).AnyContext();
         IncompleteIds.AddRange(_ids.Where(id => IsIncomplete(id.Value)).Select(id => id.Key));
 
-        var writer = new SlicedWriter(router);
+        var writer = new MultiClusterWriter(router);
         foreach (var page in ReadPages()) await WriteEventsAsync(writer, [.. page.OfType<ExportedEvent>()], cancellationToken).AnyContext();
         if (Imported + Skipped != events) throw CreateFileChangedError();
         foreach (var page in _ids.Values.Any(id => id.Snapshots.Count > 0) ? ReadPages() : [])
         {
-            var ids = page.OfType<ExportedSnapshot>().GroupBy(next => next.PersistenceId);
+            var ids = page.OfType<ExportedSnapshot>().GroupBy(snapshot => snapshot.PersistenceId);
             Snapshots += (await Task.WhenAll(ids.Select(snapshotsOfId => SaveAsync(snapshotsOfId, cancellationToken))).AnyContext()).Sum();
         }
     }
@@ -131,7 +123,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         // projections can then import while its other clusters are down.
         var growing = _ids.Where(id => id.Value.Highest > id.Value.Head && !id.Value.IsResumed).ToList();
         if (growing.Count == 0) return;
-        if (await ProjectionRegistration.ListNamesAsync(growing[0].Value.Location.Part, cancellationToken).AnyContext() is []) return;
+        if (await ProjectionRegistration.ListNamesAsync(growing[0].Value.Location.Cluster, cancellationToken).AnyContext() is []) return;
         List<AddedEvents> added = [];
         foreach (var (persistenceId, id) in growing)
         {
@@ -148,9 +140,10 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
 
     private static long EstimateSize(ExportItem item) => OverheadBytes + (3L * item.PersistenceId.Length) + item switch
     {
-        ExportedEvent { Event: var next } => next.Payload.Bytes.Length + (3L * (next.Manifest.Length + next.Payload.Manifest.Length))
-            + next.Tags.Sum(tag => KeyName.MaxBytes + (3L * tag.Length)),
-        ExportedSnapshot snapshot => snapshot.Whole.Payload.Bytes.Length,
+        ExportedEvent { Event: var stored } =>
+            stored.Payload.Bytes.Length + (3L * (stored.Manifest.Length + stored.Payload.Manifest.Length))
+            + stored.Tags.Sum(tag => KeyName.MaxBytes + (3L * tag.Length)),
+        ExportedSnapshot snapshot => snapshot.Snapshot.Payload.Bytes.Length,
         _ => 0,
     };
 
@@ -175,29 +168,33 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     private async Task BeginAsync(string persistenceId, ImportedId id, CancellationToken cancellationToken)
     {
         var name = KeyName.Of(persistenceId);
-        var record = new IdRecord(Head: id.DeletedTo, _writer) { ImportedTo = id.Highest }
-            .Delete(id.DeletedTo, id.Record?.Deleted.Writer ?? 0, id.Record?.NeedsSnapshot == true);
+        var record = new IdRecord(Head: id.DeletedTo, _writerHash) { ImportedTo = id.Highest }
+            .Delete(id.DeletedTo, id.Trailer?.Deleted.WriterHash ?? 0, id.Trailer?.NeedsSnapshot == true);
         var storeRecord = new StoreIdRecordStep(persistenceId, name, record, IsImport: true);
-        var result = await router.RunAsync(view => view.GetOwner(name).ChangeAsync(storeRecord, cancellationToken), cancellationToken)
+        var result = await router.RunAsync(
+            topology => topology.GetOwner(name).ChangeAsync(storeRecord, cancellationToken), cancellationToken)
             .AnyContext();
         if (result == ChangeResult.Outdated)
             throw new QuorumException(QuorumError.Refused, $"'{persistenceId}' changed during the import. Stop its actor, and retry.");
         id.Head = record.Head;
-        id.Writer = _writer;
+        id.WriterHash = _writerHash;
     }
 
-    private async Task WriteEventsAsync(SlicedWriter writer, List<ExportedEvent> page, CancellationToken cancellationToken)
+    private async Task WriteEventsAsync(MultiClusterWriter writer, List<ExportedEvent> page, CancellationToken cancellationToken)
     {
         OrderedDictionary<RecordWrite, ExportedEvent> writes = [];
-        foreach (var next in page)
+        foreach (var exported in page)
         {
-            if (!_ids.TryGetValue(next.PersistenceId, out var id)) throw CreateFileChangedError();
-            if (next.Event.SequenceNr <= id.Head) continue;
-            var write = new RecordWrite(next.PersistenceId, id.Head, cancellationToken) { Writer = _writer, KnownWriter = id.Writer };
-            write.Add([next.Event], EstimateSize(next));
-            writes.Add(write, next);
-            id.Head = next.Event.SequenceNr;
-            id.Writer = _writer;
+            if (!_ids.TryGetValue(exported.PersistenceId, out var id)) throw CreateFileChangedError();
+            if (exported.Event.SequenceNr <= id.Head) continue;
+            var write = new RecordWrite(exported.PersistenceId, id.Head, cancellationToken)
+            {
+                WriterHash = _writerHash, KnownWriterHash = id.WriterHash,
+            };
+            write.Add([exported.Event], EstimateSize(exported));
+            writes.Add(write, exported);
+            id.Head = exported.Event.SequenceNr;
+            id.WriterHash = _writerHash;
         }
 
         await writer.WriteInOrderAsync(writes.Keys).AnyContext();
@@ -221,26 +218,27 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     private async Task<int> SaveAsync(IEnumerable<ExportedSnapshot> snapshotsOfId, CancellationToken cancellationToken)
     {
         var count = 0;
-        foreach (var (persistenceId, sequenceNr, whole) in snapshotsOfId)
+        foreach (var (persistenceId, sequenceNr, snapshot) in snapshotsOfId)
         {
             if (!_ids.TryGetValue(persistenceId, out var id)) throw CreateFileChangedError();
             var name = KeyName.Of(persistenceId);
             var location = await CheckAsync().AnyContext();
 
-            // A snapshot's basis is the last event that it includes. It is confirmed if the journal has that event from the same writer.
-            var isConfirmed = whole.Basis is { Writer: not 0 } basis && basis.SequenceNr >= Math.Max(1, location.Record.DeletedTo)
-                && await _reader.ConfirmsAsync(location, basis, cancellationToken).AnyContext();
+            // The snapshot's last event is confirmed if the journal has that event from the same writer.
+            var isConfirmed = snapshot.LastEvent is { WriterHash: not 0 } lastEvent && lastEvent.SequenceNr >= Math.Max(
+                1, location.Record.DeletedTo)
+                && await _reader.ConfirmsAsync(location, lastEvent, cancellationToken).AnyContext();
             var same = SnapshotCriteria.All with { MinSequenceNr = sequenceNr, MaxSequenceNr = sequenceNr };
             var stored = await snapshots.Router.RunAsync(
-                view => snapshots.ListMetadataAsync(view, name, same, cancellationToken), cancellationToken).AnyContext();
-            var isStored = stored.Exists(listed => listed.Manifest.Timestamp == whole.Timestamp);
+                topology => snapshots.ListMetadataAsync(topology, name, same, cancellationToken), cancellationToken).AnyContext();
+            var isStored = stored.Exists(listed => listed.Manifest.Timestamp == snapshot.Timestamp);
 
             // Skip a snapshot that is already stored, that would hide the operator's edits, or that is unconfirmed while the ID has events
             // from another source.
             if (isStored || !id.ShouldImportSnapshot(sequenceNr) || !(id.HasOnlyImportedEvents || isConfirmed)) continue;
 
             // All snapshots of an actor without events have sequence number zero, so an older one would overwrite its current state.
-            var hasNewer = stored.Exists(listed => listed.Manifest.Timestamp > whole.Timestamp);
+            var hasNewer = stored.Exists(listed => listed.Manifest.Timestamp > snapshot.Timestamp);
             if (sequenceNr == 0 && hasNewer)
             {
                 throw new QuorumException(
@@ -252,15 +250,20 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
 
             // The ID already had events, possibly from an import of a different file with the same number of events. Skip a snapshot that
             // does not match them.
-            if (!id.IsEdited && id.Location.Record.Head > 0 && whole.Basis is { } snapshotBasis && snapshotBasis.SequenceNr <= id.Highest
-                && !await _reader.HasAsync(location, snapshotBasis, cancellationToken).AnyContext())
+            if (!id.IsEdited && id.Location.Record.Head > 0 && snapshot.LastEvent is { } includedEvent
+                && includedEvent.SequenceNr <= id.Highest
+                && !await _reader.HasAsync(location, includedEvent, cancellationToken).AnyContext())
                 continue;
 
-            // A recovery rejects a snapshot whose basis differs from the stored event. Unless the basis is confirmed, remove it if it lies
-            // beyond the imported events, and clear its writer if the events were edited, so that the writer is not compared.
-            var adjustedBasis = !isConfirmed && whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
-            if (id.IsEdited && !isConfirmed && adjustedBasis is { } editedBasis) adjustedBasis = editedBasis with { Writer = 0 };
-            var manifest = whole with { Basis = adjustedBasis, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "" };
+            // A recovery rejects a snapshot whose last event differs from the stored one. Unless that event is confirmed, remove it if it
+            // lies beyond the imported events, and clear its writer if the events were edited, so that the writer is not compared.
+            var adjustedLastEvent = !isConfirmed && snapshot.LastEvent?.SequenceNr > id.Highest ? null : snapshot.LastEvent;
+            if (id.IsEdited && !isConfirmed && adjustedLastEvent is { } editedEvent)
+                adjustedLastEvent = editedEvent with { WriterHash = 0 };
+            var manifest = snapshot with
+            {
+                LastEvent = adjustedLastEvent, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "",
+            };
             var saver = new SnapshotSaver(snapshots);
             await saver.SaveAsync(name, sequenceNr, manifest, actor: null, CheckAsync, cancellationToken).AnyContext();
             count++;
@@ -272,7 +275,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
                 var record = found.Record;
 
                 // The record must have the expected writer, an unknown writer (zero), or this import's target sequence number.
-                var isSame = record.Writer == id.Writer || record.Writer == 0 || record.ImportedTo == id.Highest;
+                var isSame = record.Writer == id.WriterHash || record.Writer == 0 || record.ImportedTo == id.Highest;
                 return isSame && record.Head >= id.Head && !record.IsErasing ? found : throw RecordErrors.Changed();
             }
         }

@@ -22,23 +22,23 @@ internal sealed class IdDataEraser(PersistenceKeys keys, KeyName id)
         new(QuorumError.Refused, $"the ID has {change} during the erasure. Stop its actor and any other erasure, and erase it again");
 
     /// <summary>Erases the ID in one cluster. <paramref name="searchesIndexes"/> adds a full scan for orphaned index entries.</summary>
-    public async Task EraseAsync(JournalPart part, bool keepsRecord, bool searchesIndexes, CancellationToken cancellationToken)
+    public async Task EraseAsync(JournalClusterClient cluster, bool keepsRecord, bool searchesIndexes, CancellationToken cancellationToken)
     {
         var record = await ReadAsync().AnyContext();
         try
         {
-            await EraseAsync(part, record, keepsRecord, searchesIndexes, cancellationToken).AnyContext();
+            await EraseAsync(cluster, record, keepsRecord, searchesIndexes, cancellationToken).AnyContext();
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused && record.Head is not null)
         {
             // If the record is gone, a concurrent erasure finished first. Erase again, because it may not have searched the indexes.
             record = await ReadAsync().AnyContext();
             if (record.Head is not null) throw;
-            await EraseAsync(part, record, keepsRecord, searchesIndexes, cancellationToken).AnyContext();
+            await EraseAsync(cluster, record, keepsRecord, searchesIndexes, cancellationToken).AnyContext();
         }
 
         async Task<(KeyValue? Head, long Revision)> ReadAsync() =>
-            await new StoreReader(part.NonUrgent).GetAsync(keys.Head(id), cancellationToken).AnyContext();
+            await cluster.Reader.GetAsync(keys.Head(id), cancellationToken).AnyContext();
     }
 
     /// <summary>
@@ -58,11 +58,11 @@ internal sealed class IdDataEraser(PersistenceKeys keys, KeyName id)
     }
 
     private async Task EraseAsync(
-        JournalPart part, (KeyValue? Head, long Revision) record, bool keepsRecord, bool searchesIndexes,
+        JournalClusterClient cluster, (KeyValue? Head, long Revision) record, bool keepsRecord, bool searchesIndexes,
         CancellationToken cancellationToken)
     {
-        var reader = new StoreReader(part.NonUrgent);
-        var deleter = new EventDeleter(part.NonUrgent, keys, SendAsync);
+        var reader = cluster.Reader;
+        var deleter = new EventDeleter(cluster.Store, keys, SendAsync);
         var (head, revision) = record;
 
         // The record has lost its erasure mark, so another erasure has finished and the ID is in use again.
@@ -70,7 +70,7 @@ internal sealed class IdDataEraser(PersistenceKeys keys, KeyName id)
 
         // The condition that the ID's record has not changed since it was read. Revision zero means that it does not exist.
         var unchanged = Txn.ModifiedAt(keys.Head(id), head?.ModRevision ?? 0);
-        await EraseSnapshotsAsync(part, unchanged, cancellationToken).AnyContext();
+        await EraseSnapshotsAsync(cluster, unchanged, cancellationToken).AnyContext();
 
         // Count the events (key kind 'e') before they are deleted.
         var (events, _) = await new JournalBrowser(reader, keys).MeasureAsync('e', id).AnyContext();
@@ -84,9 +84,9 @@ internal sealed class IdDataEraser(PersistenceKeys keys, KeyName id)
             searchesIndexes = true;
         }
 
-        await RetainedEvents.EraseAsync(part, id, revision, cancellationToken).AnyContext();
-        await ErasureBarrier.DeleteStoredHashesAsync(part, cancellationToken).AnyContext();
-        if (searchesIndexes) await new OrphanedIndexEntryEraser(part, id).EraseAsync(revision, cancellationToken).AnyContext();
+        await RetainedEvents.EraseAsync(cluster, id, revision, cancellationToken).AnyContext();
+        await ErasureBarrier.DeleteStoredHashesAsync(cluster, cancellationToken).AnyContext();
+        if (searchesIndexes) await new OrphanedIndexEntryEraser(cluster, id).EraseAsync(revision, cancellationToken).AnyContext();
         var last = new TxnRequest
         {
             Compare = { unchanged },
@@ -94,20 +94,20 @@ internal sealed class IdDataEraser(PersistenceKeys keys, KeyName id)
         };
         if (!keepsRecord) last.Success.Add(Txn.Delete(keys.Head(id)));
         Events += events;
-        if (!(await part.NonUrgent.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
+        if (!(await cluster.Store.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
             throw CreateConcurrentChangeError("stored more events");
 
         async Task SendAsync(DeleteBatch? batch, RecordTrim? trim)
         {
             var step = new DeleteEventsStep(id, CreatedAt: 0, DeleteEventsStep.Erasing) { Batch = batch, Trim = trim };
-            var result = await part.ChangeAsync(step, cancellationToken).AnyContext();
+            var result = await cluster.ChangeAsync(step, cancellationToken).AnyContext();
             if (result != ChangeResult.Done) throw CreateConcurrentChangeError("begun again");
         }
     }
 
-    private async Task EraseSnapshotsAsync(JournalPart part, Compare unchanged, CancellationToken cancellationToken)
+    private async Task EraseSnapshotsAsync(JournalClusterClient cluster, Compare unchanged, CancellationToken cancellationToken)
     {
-        var reader = new StoreReader(part.NonUrgent);
+        var reader = cluster.Reader;
 
         // Delete the chunks of an unfinished save first, and then each snapshot (key kind 's').
         if ((await reader.GetAsync(keys.Upload(id), cancellationToken).AnyContext()).Entry is { } marker)
@@ -129,7 +129,7 @@ internal sealed class IdDataEraser(PersistenceKeys keys, KeyName id)
                 Compare = { unchanged, Txn.ModifiedAt(stored.Key, stored.ModRevision) }, Success = { Txn.Delete(stored.Key) },
             };
             if (upload is { } chunked) txn.Success.Add(Txn.Delete(keys.Chunks(chunked)));
-            if (!(await part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)
+            if (!(await cluster.Store.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)
                 throw CreateConcurrentChangeError("changed a snapshot");
         }
     }

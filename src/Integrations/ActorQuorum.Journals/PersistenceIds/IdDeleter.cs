@@ -22,9 +22,6 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// <item>Delete the owner's events.</item>
 /// </list>
 /// If only the owner has events, the record is updated in the same command that deletes them.
-/// <para>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
-/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>). Throwing <c>StaleRouteException</c> makes the router
-/// retry the operation with the newest map.</para>
 /// </remarks>
 /// <param name="router">The journal.</param>
 /// <param name="persistenceId">The persistence ID.</param>
@@ -33,14 +30,13 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
 {
     private readonly KeyName _id = KeyName.Of(persistenceId);
 
-    /// <inheritdoc cref="EventDeleter.Limit"/>
-    /// <summary>Deletes the events up to <paramref name="to"/>.</summary>
+    /// <summary>Deletes the events up to <paramref name="to"/>, within the limit of <see cref="EventDeleter.Limit"/>.</summary>
     public Task DeleteAsync(long to, Func<long, bool>? mayExceed, CancellationToken cancellationToken) => router.RunAsync(
-        async view =>
+        async topology =>
         {
             var (location, limit) = actor is null
-                ? (await IdLocation.FindAsync(router, view, _id, isUrgent: false, cancellationToken).AnyContext(), long.MaxValue)
-                : await actor.RequireForDeleteAsync(view, cancellationToken).AnyContext();
+                ? (await IdLocation.FindAsync(router, topology, _id, isUrgent: false, cancellationToken).AnyContext(), long.MaxValue)
+                : await actor.RequireForDeleteAsync(topology, cancellationToken).AnyContext();
             location.RequireNotErasing();
             to = EventDeleter.Limit(Math.Min(to, limit), location.Record.Head, mayExceed);
             if (to <= 0) return true;
@@ -48,12 +44,12 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
             // The ID's record is still in a former owner, so move it to the current owner and start again.
             if (!location.IsAtOwner)
             {
-                await new RecordMover(router).MoveAsync(view, _id, cancellationToken).AnyContext();
-                await router.SyncMapAsync(view, view.GetOwner(_id), cancellationToken).AnyContext();
+                await new IdRecordMover(router).MoveAsync(topology, _id, cancellationToken).AnyContext();
+                await router.SyncMapAsync(topology, topology.GetOwner(_id), cancellationToken).AnyContext();
                 throw new StaleRouteException();
             }
 
-            location = await new RecordMover(router).CompleteAsync(location, cancellationToken).AnyContext();
+            location = await new IdRecordMover(router).CompleteAsync(location, cancellationToken).AnyContext();
             await DeleteAsync(location, to, cancellationToken).AnyContext();
             return true;
         },
@@ -66,25 +62,25 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         var snapshot = actor?.Snapshot is { } known && known.SequenceNr >= to ? known : null;
         var step = new DeleteEventsStep(_id, location.Record.CreatedAt, to)
         {
-            RequiresOwnership = true, Writer = await FindWriterAsync(location, to, cancellationToken).AnyContext(),
-            NeedsSnapshot = snapshot is not null, ChecksSnapshot = snapshot?.IsIn(location.Part) == true,
+            RequiresOwnership = true, Writer = await FindWriterHashAsync(location, to, cancellationToken).AnyContext(),
+            NeedsSnapshot = snapshot is not null, ChecksSnapshot = snapshot?.IsIn(location.Cluster) == true,
         };
         if (snapshot is not null && !step.ChecksSnapshot) await RequireSnapshotAsync(snapshot, cancellationToken).AnyContext();
 
-        var chain = await EventChain.FindAsync(router, location, from: 1, to, isUrgent: false, cancellationToken).AnyContext();
-        var formerOwners = chain.Ranges.FindAll(range => range.Part != location.View.GetOwner(_id));
+        var placement = await EventPlacement.FindAsync(router, location, from: 1, to, isUrgent: false, cancellationToken).AnyContext();
+        var formerOwners = placement.Ranges.FindAll(range => range.Cluster != location.Topology.GetOwner(_id));
         var isRecorded = formerOwners.Count > 0;
-        if (isRecorded) await SendAsync(location.Part, step, cancellationToken).AnyContext();
-        foreach (var (part, record, _, last) in formerOwners)
+        if (isRecorded) await SendAsync(location.Cluster, step, cancellationToken).AnyContext();
+        foreach (var (cluster, record, _, last) in formerOwners)
         {
             // The former owner's record requires a snapshot, so that a recovery notices when a restore makes the owner forget the delete.
             var inFormer = new DeleteEventsStep(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = true };
             if (inFormer.To == to) inFormer = inFormer with { Writer = step.Writer };
-            await SendAsync(part, inFormer, cancellationToken).AnyContext();
-            await DeleteInAsync(part, inFormer, isRecorded: true, cancellationToken).AnyContext();
+            await SendAsync(cluster, inFormer, cancellationToken).AnyContext();
+            await DeleteInAsync(cluster, inFormer, isRecorded: true, cancellationToken).AnyContext();
         }
 
-        await DeleteInAsync(location.Part, step, isRecorded || to <= location.Record.DeletedTo, cancellationToken).AnyContext();
+        await DeleteInAsync(location.Cluster, step, isRecorded || to <= location.Record.DeletedTo, cancellationToken).AnyContext();
 
         // Continue only if the delete covers all events in the former owners, whose last sequence number is Earlier.Head. The negated
         // comparison also returns if Earlier is null.
@@ -92,46 +88,45 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
 
         // All events in former owners are deleted, so the ID no longer depends on those clusters.
         var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt) { HasNoEarlierEvents = true };
-        await location.Part.ChangeAsync(release, cancellationToken).AnyContext();
+        await location.Cluster.ChangeAsync(release, cancellationToken).AnyContext();
     }
 
     /// <summary>
     /// Finds the writer (a hash of the actor incarnation) of the last deleted event, or zero. The record keeps it, so that a recovery can
     /// still reject a snapshot that has the same sequence number but was taken before the ID was erased and reused.
     /// </summary>
-    private async Task<int> FindWriterAsync(IdLocation location, long to, CancellationToken cancellationToken)
+    private async Task<int> FindWriterHashAsync(IdLocation location, long to, CancellationToken cancellationToken)
     {
-        if (actor?.FindBasis(to) is { Writer: not 0 } basis && basis.SequenceNr == to) return basis.Writer;
-        var reader = new ChainReader(router, isUrgent: false) { ToleratesHoles = true };
+        if (actor?.FindLastEventUpTo(to) is { WriterHash: not 0 } lastEvent && lastEvent.SequenceNr == to) return lastEvent.WriterHash;
+        var reader = new MultiClusterEventReader(router, isUrgent: false) { ToleratesHoles = true };
         var writer = 0;
         await foreach (var page in reader.ReadAsync(location, to, to, cancellationToken).AnyContext())
-            writer = page.Find(next => next.SequenceNr == to)?.Writer ?? writer;
+            writer = page.Find(stored => stored.SequenceNr == to)?.WriterHash ?? writer;
         return writer;
     }
 
-    /// <summary>
-    /// Deletes the events in one cluster (a part of the journal), and records the delete there unless <paramref name="isRecorded"/> is set.
-    /// </summary>
-    private async Task DeleteInAsync(JournalPart part, DeleteEventsStep step, bool isRecorded, CancellationToken cancellationToken)
+    /// <summary>Deletes the events in one cluster, and records the delete there unless <paramref name="isRecorded"/> is set.</summary>
+    private async Task DeleteInAsync(
+        JournalClusterClient cluster, DeleteEventsStep step, bool isRecorded, CancellationToken cancellationToken)
     {
-        var deleter = new EventDeleter(part.NonUrgent, router.Keys, (batch, trim) =>
+        var deleter = new EventDeleter(cluster.Store, router.Keys, (batch, trim) =>
         {
             isRecorded = true;
-            return SendAsync(part, step with { Batch = batch, Trim = trim }, cancellationToken);
+            return SendAsync(cluster, step with { Batch = batch, Trim = trim }, cancellationToken);
         });
         await deleter.DeleteAsync(_id, step.To, cancellationToken).AnyContext();
-        if (!isRecorded) await SendAsync(part, step, cancellationToken).AnyContext();
+        if (!isRecorded) await SendAsync(cluster, step, cancellationToken).AnyContext();
     }
 
-    private async Task SendAsync(JournalPart part, DeleteEventsStep step, CancellationToken cancellationToken)
+    private async Task SendAsync(JournalClusterClient cluster, DeleteEventsStep step, CancellationToken cancellationToken)
     {
-        var result = await part.ChangeAsync(step, cancellationToken).AnyContext();
+        var result = await cluster.ChangeAsync(step, cancellationToken).AnyContext();
         if (result == ChangeResult.Outdated) throw RecordErrors.Changed();
 
         // NoSnapshot means that the cluster lacks the snapshot that should replace the events. That is a loss if the actor still relies on
         // a snapshot there. Otherwise the actor's snapshot has changed meanwhile, so the delete is retried.
         if (result != ChangeResult.NoSnapshot) return;
-        if (actor!.Snapshot is { } known && known.IsIn(part)) throw RecordErrors.LostSnapshot(known.SequenceNr);
+        if (actor!.Snapshot is { } known && known.IsIn(cluster)) throw RecordErrors.LostSnapshot(known.SequenceNr);
         throw new StaleRouteException();
     }
 

@@ -10,8 +10,8 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
-/// Implements <c>aq journal erase</c>: removes every trace of a persistence ID from all clusters of a journal. The ID's chain consists of
-/// the cluster that owns it, followed by the clusters that owned it earlier.
+/// Implements <c>aq journal erase</c>: removes every trace of a persistence ID from all clusters of a journal. Those are the ID's owner
+/// (the cluster that stores its new events) and the clusters that owned it earlier.
 /// </summary>
 /// <remarks>
 /// <list type="number">
@@ -24,9 +24,6 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// </list>
 /// Because the owner's record is marked first and deleted last, an interrupted erasure leaves an ID that can neither recover nor write
 /// until it is erased again.
-/// <para>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
-/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>). An ID's record (<c>IdRecord</c>) holds its highest
-/// sequence number (<c>Head</c>) and its last deleted one (<c>DeletedTo</c>).</para>
 /// </remarks>
 internal sealed class IdEraser(JournalRouter router, string persistenceId)
 {
@@ -60,18 +57,19 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task<ErasedId> EraseAsync(bool waitsForFiles, CancellationToken cancellationToken)
     {
-        var parts = await router.RunAsync(view => EraseJournalAndSnapshotsAsync(view, waitsForFiles, cancellationToken), cancellationToken)
+        var clusters = await router.RunAsync(
+            topology => EraseJournalAndSnapshotsAsync(topology, waitsForFiles, cancellationToken), cancellationToken)
             .AnyContext();
         var erasedAt = Scheduler.Time.GetUtcNow();
         if (waitsForFiles)
         {
-            await _projections.WaitForNoticesAsync(router.Current!.GetOwner(_id), cancellationToken).AnyContext();
-            await Task.WhenAll(parts.Select(part => PurgeAsync(part, cancellationToken))).AnyContext();
+            await _projections.WaitForNoticesAsync(router.Topology!.GetOwner(_id), cancellationToken).AnyContext();
+            await Task.WhenAll(clusters.Select(cluster => PurgeAsync(cluster, cancellationToken))).AnyContext();
         }
 
         return new()
         {
-            Events = _data.Events, Snapshots = _data.Snapshots, Clusters = [.. parts.Select(part => part.Name).Distinct()],
+            Events = _data.Events, Snapshots = _data.Snapshots, Clusters = [.. clusters.Select(cluster => cluster.Name).Distinct()],
             ErasedAt = erasedAt, HasLeftFiles = waitsForFiles, OvertakenProjections = [.. _projections.Overtaken],
             ProjectionsWithoutCallback = [.. _projections.WithoutCallback], PendingProjections = [.. _projections.Pending],
         };
@@ -81,39 +79,39 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// Erases the snapshot store and then the journal. If the ID moves to another cluster meanwhile, the router runs this whole method
     /// again, because the ID may have been reused and may have saved a new snapshot.
     /// </summary>
-    private async Task<List<JournalPart>> EraseJournalAndSnapshotsAsync(
-        JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
+    private async Task<List<JournalClusterClient>> EraseJournalAndSnapshotsAsync(
+        JournalTopology topology, bool searchesIndexes, CancellationToken cancellationToken)
     {
         // Mark the records once, before the snapshots are erased. If they were marked again afterwards, the mark could hit an ID that was
         // reused in between, and erase its new events but not its new snapshots.
-        await MarkAsErasingAsync(view, cancellationToken).AnyContext();
-        if (Snapshots is not { } store) return await EraseAsync(view, searchesIndexes, cancellationToken).AnyContext();
+        await MarkAsErasingAsync(topology, cancellationToken).AnyContext();
+        if (Snapshots is not { } store) return await EraseAsync(topology, searchesIndexes, cancellationToken).AnyContext();
         var eraser = new IdEraser(store, persistenceId);
-        var parts = await store.RunAsync(snapshotView => eraser.EraseJournalAndSnapshotsAsync(
-            snapshotView, searchesIndexes: false, cancellationToken), cancellationToken)
+        var clusters = await store.RunAsync(snapshotTopology => eraser.EraseJournalAndSnapshotsAsync(
+            snapshotTopology, searchesIndexes: false, cancellationToken), cancellationToken)
             .AnyContext();
         _data.Snapshots += eraser._data.Snapshots;
-        return [.. await EraseAsync(view, searchesIndexes, cancellationToken).AnyContext(), .. parts];
+        return [.. await EraseAsync(topology, searchesIndexes, cancellationToken).AnyContext(), .. clusters];
     }
 
     /// <summary>Marks the records as being erased, starting with the owner's.</summary>
-    private async Task MarkAsErasingAsync(JournalView view, CancellationToken cancellationToken)
+    private async Task MarkAsErasingAsync(JournalTopology topology, CancellationToken cancellationToken)
     {
-        var chain = view.GetChain(_id);
-        foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
-        await new RecordMover(router).SettleSliceAsync(_id, cancellationToken).AnyContext();
-        foreach (var part in chain) await _projections.WaitAsync(part, cancellationToken).AnyContext();
-        long? exportedAt = RequireExportedAsync is { } compare ? await CompareAsync(chain, compare, cancellationToken).AnyContext() : null;
-        foreach (var part in chain)
+        var owners = topology.GetOwnerHistory(_id);
+        foreach (var cluster in owners) await ConfirmAsync(topology, cluster, cancellationToken).AnyContext();
+        await new IdRecordMover(router).CompleteMovesToOwnerAsync(_id, cancellationToken).AnyContext();
+        foreach (var cluster in owners) await _projections.WaitAsync(cluster, cancellationToken).AnyContext();
+        long? exportedAt = RequireExportedAsync is { } compare ? await CompareAsync(owners, compare, cancellationToken).AnyContext() : null;
+        foreach (var cluster in owners)
         {
-            if (part == chain[0]) await AnnounceAsync(part, exportedAt, cancellationToken).AnyContext();
-            else await part.ChangeAsync(new BeginErasureStep(_id, RequiresOwnership: false), cancellationToken).AnyContext();
+            if (cluster == owners[0]) await AnnounceAsync(cluster, exportedAt, cancellationToken).AnyContext();
+            else await cluster.ChangeAsync(new BeginErasureStep(_id, RequiresOwnership: false), cancellationToken).AnyContext();
         }
 
-        foreach (var part in chain) await _projections.RecordOvertakenAsync(part, cancellationToken).AnyContext();
+        foreach (var cluster in owners) await _projections.RecordOvertakenAsync(cluster, cancellationToken).AnyContext();
     }
 
-    private async Task AnnounceAsync(JournalPart owner, long? exportedAt, CancellationToken cancellationToken)
+    private async Task AnnounceAsync(JournalClusterClient owner, long? exportedAt, CancellationToken cancellationToken)
     {
         try
         {
@@ -131,17 +129,18 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <summary>
     /// Compares the ID with its export, and collects the tags of its events. Returns the revision that the owner's record had before.
     /// </summary>
-    private async Task<long> CompareAsync(IReadOnlyList<JournalPart> chain, Func<Task> compareAsync, CancellationToken cancellationToken)
+    private async Task<long> CompareAsync(
+        IReadOnlyList<JournalClusterClient> owners, Func<Task> compareAsync, CancellationToken cancellationToken)
     {
-        var (head, _) = await new StoreReader(chain[0].NonUrgent).GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
+        var (head, _) = await owners[0].Reader.GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
         await compareAsync().AnyContext();
 
         // An interrupted erasure has already removed some events.
         if (head is { Value.Span: [IdRecord.ErasingFormat, ..] }) _tags = Repair.AnyTag;
-        foreach (var part in chain)
+        foreach (var cluster in owners)
         {
-            var pages = new EventReader(new(part.NonUrgent), _keys).ReadAsync(_id, 1, long.MaxValue, cancellationToken);
-            await foreach (var tag in pages.SelectMany(page => page.SelectMany(next => next.Tags).Distinct()).AnyContext())
+            var pages = new EventReader(cluster.Reader, _keys).ReadAsync(_id, 1, long.MaxValue, cancellationToken);
+            await foreach (var tag in pages.SelectMany(page => page.SelectMany(stored => stored.Tags).Distinct()).AnyContext())
                 _tags |= Repair.Hash(tag);
         }
 
@@ -149,22 +148,23 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     }
 
     /// <summary>Erases the oldest cluster first, so that the owner's marked record blocks the ID until the last step.</summary>
-    private async Task<List<JournalPart>> EraseAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
+    private async Task<List<JournalClusterClient>> EraseAsync(
+        JournalTopology topology, bool searchesIndexes, CancellationToken cancellationToken)
     {
         if (EraseExternalSnapshotsAsync is { } erase) await erase().AnyContext();
-        var chain = view.GetChain(_id).Reverse().ToList();
-        var repairedIn = RequireExportedAsync is null ? null : chain[^1];
-        foreach (var part in chain)
-            await _data.EraseAsync(part, keepsRecord: part == repairedIn, searchesIndexes, cancellationToken).AnyContext();
+        var owners = topology.GetOwnerHistory(_id).Reverse().ToList();
+        var repairedIn = RequireExportedAsync is null ? null : owners[^1];
+        foreach (var cluster in owners)
+            await _data.EraseAsync(cluster, keepsRecord: cluster == repairedIn, searchesIndexes, cancellationToken).AnyContext();
         if (repairedIn is not null
             && await repairedIn.ChangeAsync(new AwaitRepairStep(_id, _tags), cancellationToken).AnyContext() != ChangeResult.Done)
             throw IdDataEraser.CreateConcurrentChangeError("been erased for good");
-        await ConfirmAsync(view, chain[^1], cancellationToken).AnyContext();
-        return chain;
+        await ConfirmAsync(topology, owners[^1], cancellationToken).AnyContext();
+        return owners;
     }
 
     /// <summary>Asks a cluster to rewrite its files without the deleted data, and polls until every member has done so.</summary>
-    private async Task PurgeAsync(JournalPart part, CancellationToken cancellationToken)
+    private async Task PurgeAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
         var revision = 0L;
         List<string> reported = [];
@@ -176,7 +176,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
                 if (revision == 0) revision = RevisionResponse.Read(await SendAsync().AnyContext());
                 var unfinished = JournalPurge.ReadReport((await SendAsync().AnyContext()).Span);
                 if (unfinished.Count == 0) return;
-                if (!unfinished.SequenceEqual(reported)) OnWaiting?.Invoke(part.Name, unfinished);
+                if (!unfinished.SequenceEqual(reported)) OnWaiting?.Invoke(cluster.Name, unfinished);
                 reported = unfinished;
             }
             catch (QuorumException e) when (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown)
@@ -188,15 +188,16 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         }
 
         Task<ReadOnlyMemory<byte>> SendAsync() =>
-            part.Unqueued.ExecuteAsync(CommandKind.PurgeJournal, new JournalPurge(part.Keys, revision).Encode(), cancellationToken);
+            cluster.UnqueuedStore.ExecuteAsync(
+                CommandKind.PurgeJournal, new JournalPurge(cluster.Keys, revision).Encode(), cancellationToken);
     }
 
     /// <summary>
-    /// Verifies that a cluster's stored slice assignment agrees with <paramref name="view"/>, so that the erasure misses no cluster.
+    /// Verifies that a cluster's stored slice assignment agrees with <paramref name="topology"/>, so that the erasure misses no cluster.
     /// </summary>
-    private async Task ConfirmAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
+    private async Task ConfirmAsync(JournalTopology topology, JournalClusterClient cluster, CancellationToken cancellationToken)
     {
-        var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        await router.ConfirmAsync(view, part, found, cancellationToken).AnyContext();
+        var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
+        await router.ConfirmAsync(topology, cluster, found, cancellationToken).AnyContext();
     }
 }

@@ -23,17 +23,17 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>
     /// What this actor expects the ID's record to say: the values read at recovery, and later those of its own last write.
     /// </summary>
-    private volatile LastEvent _lastEvent = new(Head: 0, Writer: 0);
+    private volatile ExpectedHead _expected = new(HighestSequenceNr: 0, WriterHash: 0);
 
     /// <summary>
     /// The writer of this actor's own events, or zero before its first write. It is set before the write is sent, so it also identifies a
     /// write that is stored but not yet acknowledged.
     /// </summary>
-    private volatile int _ownWriter;
+    private volatile int _ownWriterHash;
 
     /// <summary>
     /// The last event that existed at recovery, which an earlier actor wrote. Its writer is zero until the recovery has found it out.
-    /// Unlike <see cref="_lastEvent"/>, it stays the same when this actor writes.
+    /// Unlike <see cref="_expected"/>, it stays the same when this actor writes.
     /// </summary>
     private EventFingerprint _recovered;
 
@@ -49,7 +49,7 @@ internal sealed class Incarnation(string persistenceId)
     public bool HasRequestedSnapshot { get; set; }
 
     /// <summary>The snapshot store's map of clusters when the actor last loaded a snapshot, or null before that.</summary>
-    public JournalView? SnapshotView { get; set; }
+    public JournalTopology? SnapshotTopology { get; set; }
 
     /// <summary>
     /// The snapshot that the actor last loaded or saved. Null if there is none, or if this process has since deleted it on purpose.
@@ -61,11 +61,11 @@ internal sealed class Incarnation(string persistenceId)
     }
 
     /// <summary>The highest sequence number that this actor knows to be stored.</summary>
-    public long Head => _lastEvent.Head;
+    public long Head => _expected.HighestSequenceNr;
 
     public void OnRecovering(JournalRouter journal, IdRecord record)
     {
-        _lastEvent = new(record.Head, record.Writer);
+        _expected = new(record.Head, record.Writer);
 
         // The replay normally reveals the last event's writer (see OnReplayed). If all events are deleted, nothing is replayed, so take the
         // writer from the record. The actor's next snapshot stores that writer, and with zero it could not be told apart from a snapshot of
@@ -77,38 +77,38 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>Records the writer of the last recovered event, once the replay or the snapshot has revealed it.</summary>
     public void OnReplayed(EventFingerprint last)
     {
-        if (last.SequenceNr == _recovered.SequenceNr && last.Writer != 0) _recovered = last;
+        if (last.SequenceNr == _recovered.SequenceNr && last.WriterHash != 0) _recovered = last;
     }
 
     /// <summary>
     /// Appends events, unless another writer has appended since this actor's last event. The previous write must have completed.
     /// </summary>
-    public async Task WriteAsync(SlicedWriter writer, RecordWrite write)
+    public async Task WriteAsync(MultiClusterWriter writer, RecordWrite write)
     {
-        write.KnownWriter = _lastEvent.Writer;
-        _ownWriter = write.Writer;
+        write.KnownWriterHash = _expected.WriterHash;
+        _ownWriterHash = write.WriterHash;
         await writer.WriteAsync(write).AnyContext();
-        _lastEvent = new(write.LastSequenceNr, write.Writer);
+        _expected = new(write.LastSequenceNr, write.WriterHash);
     }
 
     /// <summary>
-    /// Returns the basis of a snapshot at <paramref name="sequenceNr"/>, which is the last stored event that the snapshot includes. The
+    /// Returns the last stored event that a snapshot at <paramref name="sequenceNr"/> includes. The
     /// event's number can be lower, because rejected writes consume sequence numbers.
     /// </summary>
-    public EventFingerprint FindBasis(long sequenceNr)
+    public EventFingerprint FindLastEventUpTo(long sequenceNr)
     {
-        var head = Math.Min(sequenceNr, _lastEvent.Head);
+        var head = Math.Min(sequenceNr, _expected.HighestSequenceNr);
 
         // This actor wrote all events after the recovered one. The writers of the events before the recovered one are unknown.
-        if (head > _recovered.SequenceNr) return new(head, _ownWriter);
-        return head == _recovered.SequenceNr ? _recovered : new(head, Writer: 0);
+        if (head > _recovered.SequenceNr) return new(head, _ownWriterHash);
+        return head == _recovered.SequenceNr ? _recovered : new(head, WriterHash: 0);
     }
 
     /// <summary>Reads the persistence ID's record, and throws unless the stored events are still the ones that this actor knows.</summary>
-    /// <param name="view">The map of clusters to route the read by, or null for the journal's current map.</param>
+    /// <param name="topology">The map of clusters to route the read by, or null for the journal's current map.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
-    public async Task<IdLocation> RequireCurrentAsync(JournalView? view, CancellationToken cancellationToken) =>
-        (await RequireAsync(view, mayBeContinued: false, cancellationToken).AnyContext()).Place;
+    public async Task<IdLocation> RequireCurrentAsync(JournalTopology? topology, CancellationToken cancellationToken) =>
+        (await RequireAsync(topology, mayBeContinued: false, cancellationToken).AnyContext()).Location;
 
     /// <summary>
     /// Like <see cref="RequireCurrentAsync"/>, but also accepts that a restarted actor has appended to this actor's events, because an
@@ -118,8 +118,8 @@ internal sealed class Incarnation(string persistenceId)
     /// The record with its cluster, and the highest sequence number that may be deleted. That limit is this actor's last event if another
     /// actor has appended, and otherwise <c>long.MaxValue</c>.
     /// </returns>
-    public Task<(IdLocation Place, long Limit)> RequireForDeleteAsync(JournalView? view, CancellationToken cancellationToken) =>
-        RequireAsync(view, mayBeContinued: true, cancellationToken);
+    public Task<(IdLocation Location, long Limit)> RequireForDeleteAsync(JournalTopology? topology, CancellationToken cancellationToken) =>
+        RequireAsync(topology, mayBeContinued: true, cancellationToken);
 
     /// <summary>
     /// Whether an erasure or a restore has removed the data that this actor's state is built from. That is its last event, or its snapshot
@@ -127,46 +127,47 @@ internal sealed class Incarnation(string persistenceId)
     /// </summary>
     public async Task<bool> HasLostStateAsync(CancellationToken cancellationToken)
     {
-        var known = _lastEvent;
-        if (known.Head > 0) return (await CompareAsync(known, view: null, mayBeContinued: true, cancellationToken).AnyContext()).Limit < 0;
+        var known = _expected;
+        if (known.HighestSequenceNr > 0)
+            return (await CompareAsync(known, topology: null, mayBeContinued: true, cancellationToken).AnyContext()).Limit < 0;
 
         // The actor can replace or delete its snapshot during the read.
         return Snapshot is { } snapshot && !await snapshot.ExistsAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext()
             && Snapshot == snapshot;
     }
 
-    private async Task<(IdLocation Place, long Limit)> RequireAsync(
-        JournalView? view, bool mayBeContinued, CancellationToken cancellationToken)
+    private async Task<(IdLocation Location, long Limit)> RequireAsync(
+        JournalTopology? topology, bool mayBeContinued, CancellationToken cancellationToken)
     {
-        var known = _lastEvent;
-        var (location, limit) = await CompareAsync(known, view, mayBeContinued, cancellationToken).AnyContext();
-        return limit < 0 ? throw RecordErrors.Unexpected(location.Record, known.Head) : (location, limit);
+        var known = _expected;
+        var (location, limit) = await CompareAsync(known, topology, mayBeContinued, cancellationToken).AnyContext();
+        return limit < 0 ? throw RecordErrors.Unexpected(location.Record, known.HighestSequenceNr) : (location, limit);
     }
 
     /// <summary>
     /// Reads the ID's record, and returns it with the limit of <see cref="RequireForDeleteAsync"/>, or with -1 if it describes another
     /// history. The caller captures <paramref name="known"/> first, because one of the actor's writes can complete during the read.
     /// </summary>
-    private async Task<(IdLocation Place, long Limit)> CompareAsync(
-        LastEvent known, JournalView? view, bool mayBeContinued, CancellationToken cancellationToken)
+    private async Task<(IdLocation Location, long Limit)> CompareAsync(
+        ExpectedHead known, JournalTopology? topology, bool mayBeContinued, CancellationToken cancellationToken)
     {
         var id = KeyName.Of(persistenceId);
-        var location = await (view is null
+        var location = await (topology is null
             ? IdLocation.FindAsync(Journal!, id, isUrgent: false, cancellationToken)
-            : IdLocation.FindAsync(Journal!, view, id, isUrgent: false, cancellationToken)).AnyContext();
+            : IdLocation.FindAsync(Journal!, topology, id, isUrgent: false, cancellationToken)).AnyContext();
         var stored = location.Record;
 
         // The history is this actor's if the writer of the last stored event is unknown (zero), is the expected one, or is this actor,
         // whose write may have been stored after "known" was captured.
-        var isOwn = stored.Writer == 0 || stored.Writer == known.Writer || stored.Writer == _ownWriter;
-        if (isOwn && stored.Head >= known.Head && !stored.IsErasing) return (location, long.MaxValue);
+        var isOwn = stored.Writer == 0 || stored.Writer == known.WriterHash || stored.Writer == _ownWriterHash;
+        if (isOwn && stored.Head >= known.HighestSequenceNr && !stored.IsErasing) return (location, long.MaxValue);
 
         // The history has changed. A delete may still proceed if it has only grown, and still contains this actor's last event.
-        var last = FindBasis(known.Head);
-        var isContinued = mayBeContinued && stored.Head > known.Head && last.Writer != 0
-            && await new ChainReader(Journal!, isUrgent: false).ConfirmsAsync(location, last, cancellationToken).AnyContext();
-        return (location, isContinued ? known.Head : -1);
+        var last = FindLastEventUpTo(known.HighestSequenceNr);
+        var isContinued = mayBeContinued && stored.Head > known.HighestSequenceNr && last.WriterHash != 0
+            && await new MultiClusterEventReader(Journal!, isUrgent: false).ConfirmsAsync(location, last, cancellationToken).AnyContext();
+        return (location, isContinued ? known.HighestSequenceNr : -1);
     }
 
-    private sealed record LastEvent(long Head, int Writer);
+    private sealed record ExpectedHead(long HighestSequenceNr, int WriterHash);
 }

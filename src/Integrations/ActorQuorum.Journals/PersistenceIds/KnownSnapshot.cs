@@ -10,15 +10,15 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// verifies that the snapshot still exists.
 /// </summary>
 /// <param name="Router">The snapshot store.</param>
-/// <param name="Cluster">The number of the cluster that stores the snapshot.</param>
+/// <param name="ClusterIndex">The number of the cluster that stores the snapshot.</param>
 /// <param name="SequenceNr">The snapshot's sequence number.</param>
 /// <param name="Timestamp">The time in the snapshot's metadata.</param>
 /// <param name="CreatedAt">The create revision of the snapshot's key.</param>
-/// <param name="Basis">The last event that the snapshot includes, if that is known.</param>
+/// <param name="LastEvent">The last event that the snapshot includes, if that is known.</param>
 internal sealed record KnownSnapshot(
-    JournalRouter Router, int Cluster, long SequenceNr, DateTime Timestamp, long CreatedAt, EventFingerprint? Basis)
+    JournalRouter Router, int ClusterIndex, long SequenceNr, DateTime Timestamp, long CreatedAt, EventFingerprint? LastEvent)
 {
-    /// <summary>The key prefix of the journal that contains <see cref="Basis"/>.</summary>
+    /// <summary>The key prefix of the journal that contains <see cref="LastEvent"/>.</summary>
     public string Journal { get; init; } = "";
 
     /// <summary>
@@ -27,10 +27,10 @@ internal sealed record KnownSnapshot(
     public DeletedSnapshots? Deleted { get; init; }
 
     /// <summary>The client for the cluster that stores the snapshot.</summary>
-    public JournalPart Part => Router.Current!.Parts[Cluster];
+    public JournalClusterClient Cluster => Router.Topology!.Clusters[ClusterIndex];
 
-    /// <summary>Whether the snapshot is in the same cluster and under the same key prefix as <paramref name="part"/>.</summary>
-    public bool IsIn(JournalPart part) => part.Keys.Prefix == Router.Keys.Prefix && part.Name == Part.Name;
+    /// <summary>Whether the snapshot is in the same cluster and under the same key prefix as <paramref name="cluster"/>.</summary>
+    public bool IsIn(JournalClusterClient cluster) => cluster.Keys.Prefix == Router.Keys.Prefix && cluster.Name == Cluster.Name;
 
     /// <summary>Throws if the snapshot's key was deleted or created again.</summary>
     public async Task RequireAsync(KeyName id, CancellationToken cancellationToken)
@@ -42,9 +42,10 @@ internal sealed record KnownSnapshot(
     {
         var request = new RangeRequest { Key = Router.Keys.Snapshot(id, SequenceNr), KeysOnly = true };
         var found = await Router.RunAsync(
-            async view =>
+            async topology =>
             {
-                var reads = await ConfirmedReads.OpenAsync(Router, view, view.Parts[Cluster], false, cancellationToken).AnyContext();
+                var reads = await ConfirmedReads.OpenAsync(Router, topology, topology.Clusters[ClusterIndex], false, cancellationToken)
+                    .AnyContext();
                 return (await reads.Reader.RangeAsync(request, cancellationToken).AnyContext()).Response;
             },
             cancellationToken).AnyContext();

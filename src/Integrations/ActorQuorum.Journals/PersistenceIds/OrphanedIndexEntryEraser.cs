@@ -15,13 +15,12 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// One index key can hold the entries of several IDs, and its name contains one of those IDs. Below feature level 9, a delete could remove
 /// that ID's entry but keep the key's name. Such a name may reveal an ID that was erased earlier, so the scan also renames every key that
 /// no longer holds the entry that it is named after.
-/// <para>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</para>
 /// </remarks>
-internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
+internal sealed class OrphanedIndexEntryEraser(JournalClusterClient cluster, KeyName erased)
 {
     private const int FirstPageKeys = 32;
 
-    private readonly PersistenceKeys _keys = part.Keys;
+    private readonly PersistenceKeys _keys = cluster.Keys;
 
     /// <summary>Scans the index of all events and the tag indexes.</summary>
     /// <param name="revision">Entries created after this revision are kept, because the persistence ID may have been reused.</param>
@@ -29,12 +28,12 @@ internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
     public async Task EraseAsync(long revision, CancellationToken cancellationToken)
     {
         var deleter = new EventDeleter(
-            part.NonUrgent, _keys, (batch, _) => part.NonUrgent.ExecuteAsync(CommandKind.DeleteEvents, batch!.Encode(), cancellationToken));
+            cluster.Store, _keys, (batch, _) => cluster.Store.ExecuteAsync(CommandKind.DeleteEvents, batch!.Encode(), cancellationToken));
 
         // The key kind 't' covers the indexes of all tags.
         foreach (var start in new[] { _keys.AllIndex, _keys.Key('t') })
         {
-            var pages = new StoreReader(part.NonUrgent).ReadPagesAsync(PersistenceKeys.WithPrefix(start), FirstPageKeys, cancellationToken);
+            var pages = cluster.Reader.ReadPagesAsync(PersistenceKeys.WithPrefix(start), FirstPageKeys, cancellationToken);
             await foreach (var page in pages.AnyContext())
             {
                 var found = page.Where(stored => stored.CreateRevision <= revision).SelectMany(FindEntries);

@@ -20,16 +20,16 @@ internal static class DeletedEvents
         || persistenceId.StartsWith("/sharding/", StringComparison.Ordinal);
 
     /// <summary>Whether any events of one cluster are deleted. This can read the records of all persistence IDs.</summary>
-    public static async Task<bool> ExistAsync(JournalPart part, CancellationToken cancellationToken)
+    public static async Task<bool> ExistAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
         // The key kind 'h' holds one record per persistence ID.
-        var heads = part.Keys.Key('h');
-        var reader = new StoreReader(part.NonUrgent);
+        var heads = cluster.Keys.Key('h');
+        var reader = cluster.Reader;
         var pages = reader.ReadPagesAsync(PersistenceKeys.WithPrefix(heads), FirstPageIds, cancellationToken);
         await foreach (var head in pages.SelectMany(page => page).Where(AreIn).AnyContext())
         {
             var id = new KeyName(head.Key.Memory[heads.Length..]);
-            var listed = id.IsHashed ? (await reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext()).Entry : null;
+            var listed = id.IsHashed ? (await reader.GetAsync(cluster.Keys.Id(id), cancellationToken).AnyContext()).Entry : null;
             if (!IsOfSharding(id.Text ?? (listed is null ? "" : new PackedReader(listed).Text()))) return true;
         }
 

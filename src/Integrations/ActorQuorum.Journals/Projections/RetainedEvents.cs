@@ -14,31 +14,22 @@ namespace ActorQuorum.Journals.Projections;
 /// not handled yet, the cluster keeps a copy of their records until the projection has passed them, much like a PostgreSQL replication
 /// slot. It keeps the projection's erasure notices in the same way.
 /// </summary>
-/// <remarks>
-/// Terms:
-/// <list type="bullet">
-/// <item>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
-/// projection still needs.</item>
-/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
-/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
-/// </list>
-/// </remarks>
-internal sealed class RetainedEvents(JournalPart part, string name)
+internal sealed class RetainedEvents(JournalClusterClient cluster, string name)
 {
     private const int FirstPageRecords = 32;
 
     private static readonly char[] s_letters = [SlotKeys.RetainedLetter, SlotKeys.NoticeLetter];
 
-    private readonly SlotKeys _keys = new(part.Keys, KeyName.Of(name));
+    private readonly SlotKeys _keys = new(cluster.Keys, KeyName.Of(name));
 
     /// <summary>
     /// Deletes the retained events of a persistence ID for all projections, up to <paramref name="revision"/>. The ID must be marked as
     /// being erased, so that no new copies appear.
     /// </summary>
-    public static async Task EraseAsync(JournalPart part, KeyName id, long revision, CancellationToken cancellationToken)
+    public static async Task EraseAsync(JournalClusterClient cluster, KeyName id, long revision, CancellationToken cancellationToken)
     {
-        foreach (var name in await ProjectionRegistration.ListNamesAsync(part, cancellationToken).AnyContext())
-            await new RetainedEvents(part, name).ReleaseAsync(SlotKeys.RetainedLetter, long.MaxValue, IsErased, 0, cancellationToken)
+        foreach (var name in await ProjectionRegistration.ListNamesAsync(cluster, cancellationToken).AnyContext())
+            await new RetainedEvents(cluster, name).ReleaseAsync(SlotKeys.RetainedLetter, long.MaxValue, IsErased, 0, cancellationToken)
                 .AnyContext();
 
         // Keep copies from later revisions, because the persistence ID may have been reused.
@@ -48,14 +39,14 @@ internal sealed class RetainedEvents(JournalPart part, string name)
     /// <summary>Returns the names of the projections that still need deleted events of a persistence ID.</summary>
     public static Task<List<string>> ListWaitingAsync(JournalRouter router, string persistenceId, CancellationToken cancellationToken) =>
         router.RunAsync(
-            async view =>
+            async topology =>
             {
                 var id = KeyName.Of(persistenceId);
                 List<string> names = [];
-                foreach (var part in view.GetChain(id))
+                foreach (var cluster in topology.GetOwnerHistory(id))
                 {
-                    foreach (var name in await ProjectionRegistration.ListNamesAsync(part, cancellationToken).AnyContext())
-                        if (!names.Contains(name) && await new RetainedEvents(part, name).HasUnhandledAsync(id, cancellationToken)
+                    foreach (var name in await ProjectionRegistration.ListNamesAsync(cluster, cancellationToken).AnyContext())
+                        if (!names.Contains(name) && await new RetainedEvents(cluster, name).HasUnhandledAsync(id, cancellationToken)
                             .AnyContext())
                             names.Add(name);
                 }
@@ -65,18 +56,18 @@ internal sealed class RetainedEvents(JournalPart part, string name)
             cancellationToken);
 
     /// <summary>Deletes the retained events and notices that a projection has already handled.</summary>
-    public static async Task ReleaseAsync(ProjectionRegistration stored, CancellationToken cancellationToken)
+    public static async Task ReleaseAsync(ProjectionRegistration registration, CancellationToken cancellationToken)
     {
-        var retained = new RetainedEvents(stored.Part, stored.Name);
-        var last = stored.Slot.Positions.Max(next => next.Offset);
-        foreach (var letter in stored.Counters.KeptBytes == 0 ? [] : s_letters)
-            await retained.ReleaseAsync(letter, last, IsHandled, stored.ModifiedAt, cancellationToken).AnyContext();
+        var retained = new RetainedEvents(registration.Cluster, registration.Name);
+        var last = registration.Subscription.Positions.Max(position => position.Offset);
+        foreach (var letter in registration.Counters.KeptBytes == 0 ? [] : s_letters)
+            await retained.ReleaseAsync(letter, last, IsHandled, registration.ModifiedAt, cancellationToken).AnyContext();
 
-        bool IsHandled(IndexEntry entry) => !stored.Slot.Needs(entry.Id, entry.LastOffset);
+        bool IsHandled(IndexEntry entry) => !registration.Subscription.Needs(entry.Id, entry.LastOffset);
     }
 
     public async Task<bool> HasNoticesAsync(CancellationToken cancellationToken) =>
-        await new StoreReader(part.NonUrgent).FindFirstAsync(GetRange(SlotKeys.NoticeLetter, after: -1, long.MaxValue), cancellationToken)
+        await cluster.Reader.FindFirstAsync(GetRange(SlotKeys.NoticeLetter, after: -1, long.MaxValue), cancellationToken)
             .AnyContext() is not null;
 
     public async Task ReleaseAllAsync(CancellationToken cancellationToken)
@@ -100,7 +91,8 @@ internal sealed class RetainedEvents(JournalPart part, string name)
                 var entry = _keys.ParseRetainedKey(stored.Key);
                 if (!slices.Contains(entry.Id)) continue;
                 if (letter == SlotKeys.NoticeLetter) events.Add(ToNotice(entry, stored));
-                else events.AddRange(await new EventReader(reader, part.Keys).DecodeAsync(entry, stored, cancellationToken).AnyContext());
+                else events.AddRange(
+                    await new EventReader(reader, cluster.Keys).DecodeAsync(entry, stored, cancellationToken).AnyContext());
             }
         }
 
@@ -111,7 +103,7 @@ internal sealed class RetainedEvents(JournalPart part, string name)
     private static FoundEvent ToNotice(IndexEntry entry, KeyValue stored) =>
         new(entry.LastOffset, new PackedReader(stored).Text(), new(0, Scheduler.UtcNow.Ticks, "", "", [], new(0, "", [])))
         {
-            IsNotice = true,
+            IsErasureNotice = true,
         };
 
     /// <summary>
@@ -128,7 +120,7 @@ internal sealed class RetainedEvents(JournalPart part, string name)
         var last = 0L;
         var request = StoreReader.Request(GetRange(letter, after: -1, long.MaxValue), ReleaseRetainedEventsStep.MaxRecords);
         request.KeysOnly = true;
-        await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(request, cancellationToken).AnyContext())
+        await foreach (var page in cluster.Reader.ReadPagesAsync(request, cancellationToken).AnyContext())
             foreach (var entry in page.Select(stored => _keys.ParseRetainedKey(stored.Key))
                 .Where(entry => entry.Id.Span.SequenceEqual(id.Span)))
                 last = entry.LastOffset;
@@ -140,7 +132,8 @@ internal sealed class RetainedEvents(JournalPart part, string name)
         var last = await FindLastAsync(id, cancellationToken).AnyContext();
         try
         {
-            return last > 0 && (await ProjectionRegistration.ReadAsync(part, name, cancellationToken).AnyContext()).Slot.Needs(id, last);
+            return last > 0 && (await ProjectionRegistration.ReadAsync(cluster, name, cancellationToken).AnyContext()).Subscription.Needs(
+                id, last);
         }
         catch (InvalidDataException)
         {
@@ -158,14 +151,14 @@ internal sealed class RetainedEvents(JournalPart part, string name)
     {
         var request = StoreReader.Request(GetRange(letter, after: -1, last), ReleaseRetainedEventsStep.MaxRecords);
         request.KeysOnly = true;
-        await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(request, cancellationToken).AnyContext())
+        await foreach (var page in cluster.Reader.ReadPagesAsync(request, cancellationToken).AnyContext())
         {
             var selected = page.Select(stored => _keys.ParseRetainedKey(stored.Key) with { Revision = stored.CreateRevision })
                 .Where(predicate);
             foreach (var records in selected.Chunk(ReleaseRetainedEventsStep.MaxRecords))
             {
                 var release = new ReleaseRetainedEventsStep(_keys.Name, modifiedAt, [.. records]);
-                if (await part.ChangeAsync(release, cancellationToken).AnyContext() != ChangeResult.Done) return;
+                if (await cluster.ChangeAsync(release, cancellationToken).AnyContext() != ChangeResult.Done) return;
             }
         }
     }

@@ -32,9 +32,9 @@ internal sealed class AsyncPageMerger<T>(CancellationToken caller, CancellationT
         while (_feeds.Count > 0)
         {
             foreach (var idle in _feeds) idle.PendingMoveNext ??= idle.Pages.MoveNextAsync().AsTask();
-            var moved = _feeds is [var only] ? only.PendingMoveNext! : await Task.WhenAny(_feeds.Select(next => next.PendingMoveNext!))
+            var moved = _feeds is [var only] ? only.PendingMoveNext! : await Task.WhenAny(_feeds.Select(other => other.PendingMoveNext!))
                 .AnyContext();
-            var feed = _feeds.Find(next => next.PendingMoveNext == moved)!;
+            var feed = _feeds.Find(other => other.PendingMoveNext == moved)!;
             Key = feed.Key;
             var hasPage = await AwaitPageAsync(moved).AnyContext();
             if (IsOutdated) return null;

@@ -16,28 +16,29 @@ namespace ActorQuorum.Journals.Querying;
 /// <para>The merge is valid for one version of the map (the list of clusters and moves). If a cluster has a newer map, the merge ends, and
 /// the caller starts a new one from <see cref="Position"/>.</para>
 /// </remarks>
-/// <param name="view">One version of the map, with a client (a part) for each cluster.</param>
+/// <param name="topology">The journal's clusters.</param>
 /// <param name="start">The position to resume from.</param>
 /// <param name="open">Queries a cluster from an offset. An empty page means that the query has caught up.</param>
 /// <param name="cancellationToken">Cancels the query.</param>
 /// <param name="readAheadEvents">After a page of at least this many events, the next is read while the caller works.</param>
 internal sealed class IndexMerge(
-    JournalView view, JournalPosition start, Func<JournalPart, long, CancellationToken, IAsyncEnumerable<IEnumerable<FoundEvent>>> open,
+    JournalTopology topology, JournalPosition start,
+    Func<JournalClusterClient, long, CancellationToken, IAsyncEnumerable<IEnumerable<FoundEvent>>> open,
     CancellationToken cancellationToken, int? readAheadEvents = null) : IAsyncDisposable
 {
     private static readonly TimeSpan s_validationTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly AsyncPageMerger<IEnumerable<FoundEvent>> _merger = new(cancellationToken, view.Outdated)
+    private readonly AsyncPageMerger<IEnumerable<FoundEvent>> _merger = new(cancellationToken, topology.Outdated)
     {
         ReadsAheadOf = page => readAheadEvents is { } count && page.Count() >= count,
     };
 
-    private readonly List<int> _unopenedClusters = view.FindClusters(start.Slices);
-    private readonly int _clusterCount = view.FindClusters(start.Slices).Count;
+    private readonly List<int> _unopenedClusters = topology.FindClusterIndexes(start.Slices);
+    private readonly int _clusterCount = topology.FindClusterIndexes(start.Slices).Count;
     private readonly HashSet<int> _caughtUp = [];
 
     /// <summary>The moves that have taken effect, oldest first. Moves that are only planned are left out.</summary>
-    private readonly List<SliceMove> _moves = view.Map is { } map ? [.. map.Moves.Take(map.SealedMoves)] : [];
+    private readonly List<SliceMove> _moves = topology.Map is { } map ? [.. map.Moves.Take(map.SealedMoves)] : [];
 
     public JournalPosition Position { get; private set; } = start;
 
@@ -54,20 +55,20 @@ internal sealed class IndexMerge(
     public bool IsOutdated => _merger.IsOutdated;
 
     /// <summary>Whether a plain number suffices as the offset. Applications that were written for a single cluster rely on that.</summary>
-    private bool UsesPlainOffsets => view.Map is null && Position.Slices == SliceRange.All;
+    private bool UsesPlainOffsets => topology.Map is null && Position.Slices == SliceRange.All;
 
     /// <summary>
     /// Validates the starting offsets before any cluster returns events. A cluster that does not respond within a second is validated when
     /// it is read.
     /// </summary>
-    public async Task RequireIssuedAsync(Func<JournalPart, long, Task> require)
+    public async Task RequireIssuedAsync(Func<JournalClusterClient, long, Task> require)
     {
-        var clusters = _unopenedClusters.FindAll(cluster => Position.GetOffset(cluster) > 0);
-        var checks = clusters.ConvertAll(cluster => require(view.Parts[cluster], Position.GetOffset(cluster)));
+        var clusterIndexes = _unopenedClusters.FindAll(clusterIndex => Position.GetOffset(clusterIndex) > 0);
+        var checks = clusterIndexes.ConvertAll(clusterIndex => require(topology.Clusters[clusterIndex], Position.GetOffset(clusterIndex)));
         await Task.WhenAll(checks).WaitAsync(s_validationTimeout, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-        foreach (var (cluster, check) in clusters.Zip(checks))
+        foreach (var (clusterIndex, check) in clusterIndexes.Zip(checks))
             if (check.Exception?.InnerException is UnknownOffsetException unknown)
-                throw Explain(unknown, cluster);
+                throw Explain(unknown, clusterIndex);
     }
 
     /// <summary>Returns the next page of events, or null at the end or when the map has changed.</summary>
@@ -100,11 +101,11 @@ internal sealed class IndexMerge(
         var passed = Position.PassedMoves;
         while (passed < _moves.Count && IsPassed(_moves[passed])) passed++;
         if (passed > Position.PassedMoves) Position = Position with { PassedMoves = passed };
-        foreach (var cluster in _unopenedClusters.FindAll(
-            cluster => !_moves.Skip(passed).Any(move => move.To == cluster && AffectsQuery(move))))
+        foreach (var clusterIndex in _unopenedClusters.FindAll(
+            clusterIndex => !_moves.Skip(passed).Any(move => move.To == clusterIndex && AffectsQuery(move))))
         {
-            _unopenedClusters.Remove(cluster);
-            _merger.Add(cluster, token => open(view.Parts[cluster], Position.GetOffset(cluster), token));
+            _unopenedClusters.Remove(clusterIndex);
+            _merger.Add(clusterIndex, token => open(topology.Clusters[clusterIndex], Position.GetOffset(clusterIndex), token));
         }
     }
 
@@ -117,7 +118,7 @@ internal sealed class IndexMerge(
         for (var i = UsesPlainOffsets ? events.Count - 1 : 0; i < events.Count; i++)
         {
             Position = Position.With(_merger.Key, events[i].Offset);
-            if (!UsesPlainOffsets) events[i] = events[i] with { Position = Position, Cluster = _merger.Key };
+            if (!UsesPlainOffsets) events[i] = events[i] with { Position = Position, ClusterIndex = _merger.Key };
         }
 
         HasReturned = true;
@@ -139,17 +140,17 @@ internal sealed class IndexMerge(
     /// <summary>
     /// Converts one cluster's error to an error for the whole position, including the position to resume from if that is known.
     /// </summary>
-    private UnknownOffsetException Explain(UnknownOffsetException unknown, int cluster)
+    private UnknownOffsetException Explain(UnknownOffsetException unknown, int clusterIndex)
     {
-        var isKnown = unknown.ResumeOffset > 0 || (unknown.PrecedesAllEvents && view.Map is not null);
-        var resume = isKnown && !HasReturned ? Position.With(cluster, unknown.ResumeOffset).ToString() : null;
+        var isKnown = unknown.ResumeOffset > 0 || (unknown.PrecedesAllEvents && topology.Map is not null);
+        var resume = isKnown && !HasReturned ? Position.With(clusterIndex, unknown.ResumeOffset).ToString() : null;
         var advice = "It belongs to another journal, or to events that a restore has lost. Start again without an offset.";
         if (HasReturned) advice = "A restore has lost events. Start again from the offset that you have stored.";
         if (resume is not null)
             advice = $"The reader has seen events that a restore has lost. Rebuild the read model, or continue from {resume}.";
         var message = unknown.IsRepair
             ? QueryErrors.DescribeRepair($"{Position}", resume)
-            : $"The cluster '{view.Parts[cluster].Name}' has not issued its part of the offset {Position}. {advice}";
-        return new(message, unknown.Offset, resumeOffset: 0) { ResumeText = resume, Cluster = cluster };
+            : $"The cluster '{topology.Clusters[clusterIndex].Name}' has not issued its part of the offset {Position}. {advice}";
+        return new(message, unknown.Offset, resumeOffset: 0) { ResumeText = resume, Cluster = clusterIndex };
     }
 }

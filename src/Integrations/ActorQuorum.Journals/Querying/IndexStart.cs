@@ -7,13 +7,12 @@ namespace ActorQuorum.Journals.Querying;
 /// Finds the starting position, across all clusters of a journal, for a query that begins a number of events before the end or at a point
 /// in time.
 /// </summary>
-/// <remarks>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</remarks>
-/// <param name="view">The map of the journal's clusters.</param>
+/// <param name="topology">The map of the journal's clusters.</param>
 /// <param name="slices">The slices (hash partitions of the persistence IDs) that the query reads.</param>
 /// <param name="open">Creates the non-live queries of a cluster.</param>
-internal sealed class IndexStart(JournalView view, SliceRange slices, Func<JournalPart, JournalQueries> open)
+internal sealed class IndexStart(JournalTopology topology, SliceRange slices, Func<JournalClusterClient, JournalQueries> open)
 {
-    private readonly List<int> _clusters = view.FindClusters(slices);
+    private readonly List<int> _clusters = topology.FindClusterIndexes(slices);
 
     /// <summary>
     /// Returns the position before the last <paramref name="count"/> events. It takes that many from each cluster, and then skips the
@@ -23,22 +22,22 @@ internal sealed class IndexStart(JournalView view, SliceRange slices, Func<Journ
     {
         var position = JournalPosition.Start.For(slices);
         List<(int Cluster, Queue<(long Offset, long Ticks)> Events)> tails = [];
-        foreach (var cluster in _clusters)
+        foreach (var clusterIndex in _clusters)
         {
-            var queries = open(view.Parts[cluster]);
-            position = position.With(cluster, await queries.Lookup.FindFromEndAsync(tag, count, cancellationToken).AnyContext());
+            var queries = open(topology.Clusters[clusterIndex]);
+            position = position.With(clusterIndex, await queries.Lookup.FindFromEndAsync(tag, count, cancellationToken).AnyContext());
             if (_clusters.Count == 1) return position;
             var events = new Queue<(long, long)>();
-            await foreach (var page in queries.ByTagAsync(tag, position.GetOffset(cluster), cancellationToken).AnyContext())
+            await foreach (var page in queries.ByTagAsync(tag, position.GetOffset(clusterIndex), cancellationToken).AnyContext())
                 foreach (var found in page.Take(count - events.Count))
                     events.Enqueue((found.Offset, found.Event.Timestamp));
-            tails.Add((cluster, events));
+            tails.Add((clusterIndex, events));
         }
 
         for (var surplus = tails.Sum(tail => (long)tail.Events.Count) - count; surplus > 0; surplus--)
         {
-            var (cluster, events) = tails.Where(tail => tail.Events.Count > 0).MinBy(tail => tail.Events.Peek().Ticks);
-            position = position.With(cluster, events.Dequeue().Offset);
+            var (clusterIndex, events) = tails.Where(tail => tail.Events.Count > 0).MinBy(tail => tail.Events.Peek().Ticks);
+            position = position.With(clusterIndex, events.Dequeue().Offset);
         }
 
         return position;
@@ -53,13 +52,13 @@ internal sealed class IndexStart(JournalView view, SliceRange slices, Func<Journ
         var position = JournalPosition.Start.For(slices);
 
         // Send one request anyway, because a client learns that the journal has gained clusters only from a response.
-        if (view.Map is null) await open(view.Parts[0]).Metadata.ReadOffsetsAsync(cancellationToken).AnyContext();
-        foreach (var cluster in view.Map is null ? [] : _clusters)
+        if (topology.Map is null) await open(topology.Clusters[0]).Metadata.ReadOffsetsAsync(cancellationToken).AnyContext();
+        foreach (var clusterIndex in topology.Map is null ? [] : _clusters)
         {
-            await foreach (var page in open(view.Parts[cluster]).ByTagAsync(tag, 0, cancellationToken).AnyContext())
+            await foreach (var page in open(topology.Clusters[clusterIndex]).ByTagAsync(tag, 0, cancellationToken).AnyContext())
             {
                 var earlier = page.TakeWhile(found => found.Event.Timestamp < ticks && found.Event.Corruption is null).ToList();
-                if (earlier is [.., var last]) position = position.With(cluster, last.Offset);
+                if (earlier is [.., var last]) position = position.With(clusterIndex, last.Offset);
                 if (earlier.Count < page.Count()) break;
             }
         }

@@ -9,8 +9,7 @@ namespace ActorQuorum.Journals.ScaleOut;
 
 /// <summary>
 /// Detects data loss when a restore from backup undoes half of a delete that spans two clusters. In a sharded journal, a persistence ID can
-/// move from one cluster (its owner) to another, while its data stays behind. The ID's chain lists its current owner first, and then its
-/// former owners.
+/// move from one cluster (its owner) to another, while its data stays behind.
 /// </summary>
 /// <remarks>
 /// <para>An actor deletes old events and snapshots because it has newer ones. If its persistence ID has moved, the newer data is in the
@@ -19,37 +18,35 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// if the owner's marker is missing or older than that revision.</para>
 /// <para>For a delete of events, the <see cref="IdRecord"/>s of both clusters serve this purpose. Markers are written for deletes of
 /// snapshots that those records cannot cover, and data from below feature level 10 has markers for events too.</para>
-/// <para>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
-/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>). An ID's record (<c>IdRecord</c>) holds its highest
-/// sequence number (<c>Head</c>) and its last deleted one (<c>DeletedTo</c>).</para>
 /// </remarks>
 internal static class DeleteMarkers
 {
     /// <summary>Writes both markers. Call this before deleting in a cluster that no longer owns the persistence ID's slice.</summary>
-    public static async Task WriteAsync(JournalView view, JournalPart former, KeyName id, CancellationToken cancellationToken)
+    public static async Task WriteAsync(
+        JournalTopology topology, JournalClusterClient former, KeyName id, CancellationToken cancellationToken)
     {
-        var owner = view.GetOwner(id);
+        var owner = topology.GetOwner(id);
 
         // The owner's marker has revision zero. The former owner's marker holds the revision at which the owner's was written.
-        var marker = new DeleteMarker(owner.Keys, id, view.Parts.IndexOf(owner), Revision: 0);
+        var marker = new DeleteMarker(owner.Keys, id, topology.Clusters.IndexOf(owner), Revision: 0);
         var revision = await SendAsync(owner, marker, cancellationToken).AnyContext();
         await SendAsync(former, marker with { Revision = revision }, cancellationToken).AnyContext();
     }
 
     /// <summary>Returns an error if a cluster has lost the data that justified a delete in a former owner, and otherwise null.</summary>
-    public static async Task<QuorumException?> FindLossAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    public static async Task<QuorumException?> FindLossAsync(JournalTopology topology, KeyName id, CancellationToken cancellationToken)
     {
-        foreach (var former in view.GetChain(id).Skip(1))
+        foreach (var former in topology.GetOwnerHistory(id).Skip(1))
         {
             var key = former.Keys.DeleteMarkerKey(id);
-            if ((await new StoreReader(former.Urgent).GetAsync(key, cancellationToken).AnyContext()).Entry is not { } stored) continue;
+            if ((await new StoreReader(former.UrgentStore).GetAsync(key, cancellationToken).AnyContext()).Entry is not { } stored) continue;
             var (cluster, revision) = DeleteMarker.Decode(stored);
 
             // Skip a marker with revision zero, which this cluster received while it was the owner. Also skip a marker that names a cluster
             // which this version of the map lacks, because it was written after the recovery began.
-            if (revision == 0 || cluster < 0 || cluster >= view.Parts.Length) continue;
-            var laterCluster = view.Parts[(int)cluster];
-            var (ownerMarker, _) = await new StoreReader(laterCluster.Urgent).GetAsync(key, cancellationToken).AnyContext();
+            if (revision == 0 || cluster < 0 || cluster >= topology.Clusters.Length) continue;
+            var laterCluster = topology.Clusters[(int)cluster];
+            var (ownerMarker, _) = await new StoreReader(laterCluster.UrgentStore).GetAsync(key, cancellationToken).AnyContext();
             if ((ownerMarker?.ModRevision ?? 0) < revision) return ClusterErrors.LostReplacement([laterCluster], former);
         }
 
@@ -58,8 +55,8 @@ internal static class DeleteMarkers
 
     /// <summary>Like the other overload, but also checks a snapshot store with a separate key prefix, which has its own markers.</summary>
     public static async Task<QuorumException?> FindLossAsync(
-        IdLocation location, JournalView? snapshots, CancellationToken cancellationToken) =>
-        await FindLossAsync(location.View, location.Id, cancellationToken).AnyContext()
+        IdLocation location, JournalTopology? snapshots, CancellationToken cancellationToken) =>
+        await FindLossAsync(location.Topology, location.Id, cancellationToken).AnyContext()
         ?? (HasOwnPrefix(snapshots, location) ? await FindSnapshotLossAsync(location, snapshots, cancellationToken).AnyContext() : null);
 
     /// <summary>Returns an error if a snapshot is lost although the ID's record does not say that one is needed.</summary>
@@ -72,9 +69,9 @@ internal static class DeleteMarkers
     /// <param name="snapshots">The snapshot store's map of clusters, or null if it is not known.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     public static async Task<QuorumException?> FindMovedLossAsync(
-        IdLocation location, long snapshotAt, JournalView? snapshots, CancellationToken cancellationToken)
+        IdLocation location, long snapshotAt, JournalTopology? snapshots, CancellationToken cancellationToken)
     {
-        var (view, _, id, record) = location;
+        var (topology, _, id, record) = location;
 
         // The record can be trusted if it requires a snapshot, or if the delete recorded its writer. Nothing is lost either if the loaded
         // snapshot covers the deleted events.
@@ -88,9 +85,9 @@ internal static class DeleteMarkers
 
         // The move also recorded the delete in the former owner that held the events. If that cluster's record no longer shows the delete,
         // the cluster was restored, and may have lost the snapshot too.
-        foreach (var former in view.GetChain(id).Skip(1))
+        foreach (var former in topology.GetOwnerHistory(id).Skip(1))
         {
-            var (stored, _) = await new StoreReader(former.Urgent).GetAsync(former.Keys.Head(id), cancellationToken).AnyContext();
+            var (stored, _) = await new StoreReader(former.UrgentStore).GetAsync(former.Keys.Head(id), cancellationToken).AnyContext();
             var found = IdRecord.Decode(stored);
             var isOriginal = earlier.Matches(found) && found.Earlier?.Head != found.Head;
             if (isOriginal && found.DeletedTo >= Math.Min(record.DeletedTo, earlier.Head)) return null;
@@ -104,39 +101,41 @@ internal static class DeleteMarkers
     /// cluster that the snapshot store no longer reads, because the events would then be recovered without their snapshot.
     /// </summary>
     private static async Task<QuorumException?> FindSnapshotLossAsync(
-        IdLocation location, JournalView view, CancellationToken cancellationToken)
+        IdLocation location, JournalTopology topology, CancellationToken cancellationToken)
     {
         var id = location.Id;
-        if (await FindLossAsync(view, id, cancellationToken).AnyContext() is { } loss) return loss;
-        var owner = view.GetOwner(id);
-        var consulted = view.GetChain(id).ToList();
+        if (await FindLossAsync(topology, id, cancellationToken).AnyContext() is { } loss) return loss;
+        var owner = topology.GetOwner(id);
+        var consulted = topology.GetOwnerHistory(id).ToList();
 
-        // Once all records have been copied to the owner (the slice is settled), the ID's record lists the clusters that hold its
+        // Once all records have been copied to the owner, the ID's record lists the clusters that hold its
         // snapshots.
-        if (consulted.Count > 1 && owner.Share?.IsSettled(Slices.Of(id)) == true)
+        if (consulted.Count > 1 && owner.HasAllRecordsFor(id))
         {
-            var (stored, _) = await new StoreReader(owner.Urgent).GetAsync(owner.Keys.Head(id), cancellationToken).AnyContext();
+            var (stored, _) = await new StoreReader(owner.UrgentStore).GetAsync(owner.Keys.Head(id), cancellationToken).AnyContext();
             var snapshotClusterMask = IdRecord.Decode(stored).SnapshotClusters;
-            consulted.RemoveAll(part => (snapshotClusterMask & (1L << view.Parts.IndexOf(part))) == 0);
+            consulted.RemoveAll(cluster => (snapshotClusterMask & (1L << topology.Clusters.IndexOf(cluster))) == 0);
         }
 
         // Search the older clusters that can hold the ID's events, but in which the snapshot store no longer looks for its snapshots.
-        var withEvents = location.View.GetChain(id).Select(part => part.Name);
-        foreach (var former in view.Parts.TakeWhile(part => part != owner).Except(consulted).IntersectBy(withEvents, part => part.Name))
+        var withEvents = location.Topology.GetOwnerHistory(id).Select(cluster => cluster.Name);
+        foreach (var former in topology.Clusters.TakeWhile(cluster => cluster != owner).Except(consulted).IntersectBy(
+            withEvents, cluster => cluster.Name))
         {
-            var hidden = await new StoreReader(former.Urgent).FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken).AnyContext();
+            var hidden = await new StoreReader(former.UrgentStore).FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken)
+                .AnyContext();
             if (hidden is not null) return RecordErrors.ForeignSnapshot(PersistenceKeys.GetSnapshotSequenceNr(hidden));
         }
 
         return null;
     }
 
-    private static bool HasOwnPrefix([NotNullWhen(true)] JournalView? snapshots, IdLocation location) =>
-        snapshots is not null && snapshots.Parts[0].Keys.Prefix != location.Part.Keys.Prefix;
+    private static bool HasOwnPrefix([NotNullWhen(true)] JournalTopology? snapshots, IdLocation location) =>
+        snapshots is not null && snapshots.Clusters[0].Keys.Prefix != location.Cluster.Keys.Prefix;
 
-    private static async Task<long> SendAsync(JournalPart part, DeleteMarker marker, CancellationToken cancellationToken)
+    private static async Task<long> SendAsync(JournalClusterClient cluster, DeleteMarker marker, CancellationToken cancellationToken)
     {
-        var response = await part.NonUrgent.ExecuteAsync(CommandKind.NoteDelete, marker.Encode(), cancellationToken).AnyContext();
+        var response = await cluster.Store.ExecuteAsync(CommandKind.NoteDelete, marker.Encode(), cancellationToken).AnyContext();
         return RevisionResponse.Read(response);
     }
 }

@@ -7,18 +7,16 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// <summary>Reconfigures a multi-cluster journal: adds a cluster, or accepts a restored cluster back.</summary>
 /// <remarks>
 /// <para>Persistence IDs are hashed into slices. Each cluster stores a copy of the versioned map that assigns slices to clusters, and its
-/// share, which lists the slices it accepts writes for. A slice moves without its events: as in Delos (Balakrishnan et al., 2020), the old
-/// cluster seals it and the new one continues it. Adding a cluster takes these steps:</para>
+/// own slice assignment, which lists the slices that it accepts writes for. A slice moves without its events: as in Delos (Balakrishnan et
+/// al., 2020), the old cluster seals it and the new one continues it. Adding a cluster takes these steps:</para>
 /// <list type="number">
-/// <item>Join: the new cluster gets a share without slices.</item>
+/// <item>Join: the new cluster gets an assignment without slices.</item>
 /// <item>Plan: the first cluster commits a map with the new cluster and the planned moves.</item>
 /// <item>Seal: the source of each move stops accepting writes for the moved slices.</item>
-/// <item>Settle: <see cref="RecordMover"/> copies each persistence ID's record to the new owner.</item>
+/// <item>Copy: <see cref="IdRecordMover"/> copies each persistence ID's record to the new owner.</item>
 /// </list>
 /// <para>Each step is derived from the newest map alone, so the work can be interrupted at any point, and several processes can run it
 /// concurrently.</para>
-/// <para>A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part
-/// (<c>JournalPart</c>).</para>
 /// </remarks>
 internal sealed class JournalGrowth(JournalRouter router)
 {
@@ -31,7 +29,7 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// </summary>
     public bool KnowsOriginal { get; init; }
 
-    private JournalView View => router.Current!;
+    private JournalTopology Topology => router.Topology!;
 
     /// <summary>
     /// Adds a cluster, and returns the map once the cluster owns its slices and has the records of their persistence IDs.
@@ -53,11 +51,11 @@ internal sealed class JournalGrowth(JournalRouter router)
         ValidateEndpointsLength(FirstEndpoints);
         for (var step = 0; step < JournalRouter.MaxAttempts; step++)
         {
-            // Finish any planned moves first. Then settle if the map has the cluster, and otherwise perform the next step of adding it,
-            // which also assigns its ID.
+            // Finish any planned moves first. Then copy the records if the map has the cluster, and otherwise perform the next step of
+            // adding it, which also assigns its ID.
             var map = (await router.RequireAllAsync(cancellationToken).AnyContext()).Map;
-            if (map?.NextMove is not null) await FinishMovesAsync(cancellationToken).AnyContext();
-            else if (map?.Find(name) >= 0) return await SettleAsync(cancellationToken).AnyContext();
+            if (map?.NextMove is not null) await SealPlannedMovesAsync(cancellationToken).AnyContext();
+            else if (map?.Find(name) >= 0) return await MoveRecordsAsync(cancellationToken).AnyContext();
             else await PlanAsync(map, new(0, name, endpoints), clusterToDrain, cancellationToken).AnyContext();
         }
 
@@ -75,27 +73,29 @@ internal sealed class JournalGrowth(JournalRouter router)
         ValidateEndpointsLength(endpoints ?? "");
 
         // Read the map of every cluster, because any one of them may be the only one that knows of a seal.
-        var (view, failures) = await router.PollAllAsync(part => router.RefreshMapAsync(part, cancellationToken), cancellationToken)
+        var (topology, failures) = await router.PollAllAsync(
+            cluster => router.RefreshMapAsync(cluster, cancellationToken), cancellationToken)
             .AnyContext();
         if (Array.Find(failures, failure => failure is not null) is { } failed) throw failed;
-        var map = view.Map
+        var map = topology.Map
             ?? throw Reject($"the journal '{router.Keys.Prefix}' has no map here. If it had several clusters, connect to another one");
         var number = FindCluster(map, name);
-        await RestoredCopyGuard.RequireNoCopyAsync(router, view, name, endpoints is not null || KnowsOriginal, cancellationToken)
+        await RestoredCopyGuard.RequireNoCopyAsync(router, topology, name, endpoints is not null || KnowsOriginal, cancellationToken)
             .AnyContext();
-        var isReplacement = !await RestoredCopyGuard.IsServingAsync(view.Parts[number], cancellationToken).AnyContext();
-        await view.Parts[number].ChangeAsync(MapStep.Rejoin, map, cancellationToken).AnyContext();
-        if (await router.RefreshMapAsync(view.Parts[number], cancellationToken).AnyContext() is null)
-            throw ClusterErrors.ForeignData(view.Parts[number]);
+        var isReplacement = !await RestoredCopyGuard.IsServingAsync(topology.Clusters[number], cancellationToken).AnyContext();
+        await topology.Clusters[number].ChangeAsync(MapStep.Rejoin, map, cancellationToken).AnyContext();
+        if (await router.RefreshMapAsync(topology.Clusters[number], cancellationToken).AnyContext() is null)
+            throw ClusterErrors.ForeignData(topology.Clusters[number]);
 
         // A running application may have seen a seal that the restore has removed from every cluster, and may already write to the move's
         // destination. Seal all planned moves before the restored cluster accepts writes, so that no slice has two owners.
-        await FinishMovesAsync(cancellationToken).AnyContext();
-        if (endpoints is not null && View.Map is { NextMove: null } settled && settled.Clusters[number].Endpoints != endpoints)
-            await CommitStepAsync(View.Parts[0], MapStep.Update, settled.WithEndpoints(number, endpoints), cancellationToken).AnyContext();
+        await SealPlannedMovesAsync(cancellationToken).AnyContext();
+        if (endpoints is not null && Topology.Map is { NextMove: null } settled && settled.Clusters[number].Endpoints != endpoints)
+            await CommitStepAsync(Topology.Clusters[0], MapStep.Update, settled.WithEndpoints(number, endpoints), cancellationToken)
+                .AnyContext();
         if (isReplacement) await FenceReplacedClusterAsync(cancellationToken).AnyContext();
-        await CommitStepAsync(View.Parts[number], MapStep.Accept, View.Map!, cancellationToken).AnyContext();
-        await router.VerifyAsync(View.Parts[number], cancellationToken).AnyContext();
+        await CommitStepAsync(Topology.Clusters[number], MapStep.Accept, Topology.Map!, cancellationToken).AnyContext();
+        await router.VerifyAsync(Topology.Clusters[number], cancellationToken).AnyContext();
         return await BroadcastMapAsync(cancellationToken).AnyContext();
     }
 
@@ -109,7 +109,7 @@ internal sealed class JournalGrowth(JournalRouter router)
 
     private static int FindCluster(JournalMap map, string name) => map.Find(name) is >= 0 and var number
         ? number
-        : throw Reject($"the journal has no cluster '{name}', only {string.Join(", ", map.Clusters.Select(next => $"'{next.Name}'"))}");
+        : throw Reject($"the journal has no cluster '{name}', only {string.Join(", ", map.Clusters.Select(entry => $"'{entry.Name}'"))}");
 
     /// <summary>Returns a random ID for a cluster. Setting the lowest bit keeps it from being zero, which stands for no ID.</summary>
     private static long NewId() => (long)(Scheduler.NewId() | 1);
@@ -127,16 +127,17 @@ internal sealed class JournalGrowth(JournalRouter router)
         if (map.Clusters.Length == JournalMap.MaxClusters) throw Reject($"a journal can have at most {JournalMap.MaxClusters} clusters");
         var added = router.Open(newCluster with { Id = NewId() });
         var hasData = await added.HasDataAsync(cancellationToken).AnyContext();
-        var share = added.FindShare((await added.ReadShareAsync(added.Unqueued, cancellationToken).AnyContext()).Found);
+        var assignment = added.FindAssignment(await added.ReadAssignmentAsync(cancellationToken).AnyContext());
 
         // Another process may have begun the same work since the map was read.
-        if (share is not null && (await router.RequireAllAsync(cancellationToken).AnyContext()).Version != (stored?.Version ?? 0)) return;
+        if (assignment is not null && (await router.RequireAllAsync(cancellationToken).AnyContext()).Version != (stored?.Version ?? 0))
+            return;
 
-        // A cluster without a share must be empty. A cluster with a share must have joined this journal in an unfinished run of this
+        // A cluster without a slice assignment must be empty. A cluster with one must have joined this journal in an unfinished run of this
         // command.
-        if (share is null && hasData) throw ClusterErrors.ForeignData(added);
-        if (share is not null && share.JournalId != map.JournalId) throw ClusterErrors.OtherJournal(added);
-        if (share is not null && map.Find(share.Id) is >= 0 and var known)
+        if (assignment is null && hasData) throw ClusterErrors.ForeignData(added);
+        if (assignment is not null && assignment.JournalId != map.JournalId) throw ClusterErrors.OtherJournal(added);
+        if (assignment is not null && map.Find(assignment.Id) is >= 0 and var known)
             throw Reject($"the endpoints of '{newCluster.Name}' lead to cluster '{map.Clusters[known].Name}'. Start a new cluster for it");
         if (stored is null)
         {
@@ -144,7 +145,7 @@ internal sealed class JournalGrowth(JournalRouter router)
             await added.ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
             await router.Open(map.Clusters[0]).ChangeAsync(MapStep.Join, map, cancellationToken).AnyContext();
         }
-        else if (share is null)
+        else if (assignment is null)
         {
             await added.ChangeAsync(MapStep.Join, map, cancellationToken).AnyContext();
         }
@@ -152,12 +153,13 @@ internal sealed class JournalGrowth(JournalRouter router)
         {
             // An interrupted run may have joined this cluster before another cluster was replaced. A replacement advances the map's version
             // by large leaps, and a cluster that far behind is taken for a replaced one, so bring its version up to date.
-            if (map.Version - share.Version >= ReplacementCheck.Leap)
-                await router.Open(newCluster with { Id = share.Id }).ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
-            await ProjectionRegistration.CopyAllAsync(View.Parts[0], router.Open(newCluster with { Id = share.Id }), cancellationToken)
+            if (map.Version - assignment.Version >= ReplacementCheck.Leap)
+                await router.Open(newCluster with { Id = assignment.Id }).ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
+            await ProjectionRegistration.CopyAllAsync(
+                Topology.Clusters[0], router.Open(newCluster with { Id = assignment.Id }), cancellationToken)
                 .AnyContext();
-            var planned = map.Plan(newCluster with { Id = share.Id }, drainedCluster);
-            await CommitStepAsync(View.Parts[0], MapStep.Update, planned, cancellationToken).AnyContext();
+            var planned = map.Plan(newCluster with { Id = assignment.Id }, drainedCluster);
+            await CommitStepAsync(Topology.Clusters[0], MapStep.Update, planned, cancellationToken).AnyContext();
         }
     }
 
@@ -171,21 +173,22 @@ internal sealed class JournalGrowth(JournalRouter router)
         var map = await BroadcastMapAsync(cancellationToken).AnyContext();
         for (var skipped = 0L; skipped < ReplacementCheck.MissedVersions && map.NextMove is null; skipped += ReplacementCheck.Leap)
         {
-            await View.Parts[0].ChangeAsync(MapStep.Update, map.SkipVersions(ReplacementCheck.Leap), cancellationToken).AnyContext();
-            await router.RefreshMapAsync(View.Parts[0], cancellationToken).AnyContext();
+            await Topology.Clusters[0].ChangeAsync(MapStep.Update, map.SkipVersions(ReplacementCheck.Leap), cancellationToken).AnyContext();
+            await router.RefreshMapAsync(Topology.Clusters[0], cancellationToken).AnyContext();
             map = await BroadcastMapAsync(cancellationToken).AnyContext();
         }
     }
 
-    private async Task FinishMovesAsync(CancellationToken cancellationToken)
+    private async Task SealPlannedMovesAsync(CancellationToken cancellationToken)
     {
-        while (View is { Map.NextMove: { } move } view)
+        while (Topology is { Map.NextMove: { } move } topology)
         {
             // Store the plan in the destination first, so that the seal can be repeated after a restore of the source.
-            await view.Parts[move.To].ChangeAsync(MapStep.Update, view.Map, cancellationToken).AnyContext();
-            await CommitStepAsync(view.Parts[move.From], MapStep.Seal, view.Map, cancellationToken).AnyContext();
-            if (View == view) throw Reject($"cluster '{view.Parts[move.From].Name}' has not sealed its slices. Run the command again");
-            await View.Parts[move.To].ChangeAsync(MapStep.Update, View.Map!, cancellationToken).AnyContext();
+            await topology.Clusters[move.To].ChangeAsync(MapStep.Update, topology.Map, cancellationToken).AnyContext();
+            await CommitStepAsync(topology.Clusters[move.From], MapStep.Seal, topology.Map, cancellationToken).AnyContext();
+            if (Topology == topology)
+                throw Reject($"cluster '{topology.Clusters[move.From].Name}' has not sealed its slices. Run the command again");
+            await Topology.Clusters[move.To].ChangeAsync(MapStep.Update, Topology.Map!, cancellationToken).AnyContext();
         }
     }
 
@@ -193,23 +196,24 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// Sends a step to the cluster that commits it, and adopts that cluster's resulting map, which may be the result of a concurrent
     /// process.
     /// </summary>
-    private async Task CommitStepAsync(JournalPart part, MapStep step, JournalMap map, CancellationToken cancellationToken)
+    private async Task CommitStepAsync(JournalClusterClient cluster, MapStep step, JournalMap map, CancellationToken cancellationToken)
     {
-        await part.ChangeAsync(step, map, cancellationToken).AnyContext();
-        _ = await router.RefreshMapAsync(part, cancellationToken).AnyContext() ?? throw ClusterErrors.NoShare(part);
+        await cluster.ChangeAsync(step, map, cancellationToken).AnyContext();
+        _ = await router.RefreshMapAsync(cluster, cancellationToken).AnyContext() ?? throw ClusterErrors.NoAssignment(cluster);
     }
 
-    private async Task<JournalMap> SettleAsync(CancellationToken cancellationToken)
+    private async Task<JournalMap> MoveRecordsAsync(CancellationToken cancellationToken)
     {
         var map = await BroadcastMapAsync(cancellationToken).AnyContext();
-        await new RecordMover(router).SettleAsync(cancellationToken).AnyContext();
+        await new IdRecordMover(router).CompleteMovesAsync(cancellationToken).AnyContext();
         return map;
     }
 
     private async Task<JournalMap> BroadcastMapAsync(CancellationToken cancellationToken)
     {
-        var view = View;
-        await Task.WhenAll(view.Parts.Select(part => part.ChangeAsync(MapStep.Update, view.Map!, cancellationToken))).AnyContext();
-        return view.Map!;
+        var topology = Topology;
+        await Task.WhenAll(topology.Clusters.Select(cluster => cluster.ChangeAsync(MapStep.Update, topology.Map!, cancellationToken)))
+            .AnyContext();
+        return topology.Map!;
     }
 }

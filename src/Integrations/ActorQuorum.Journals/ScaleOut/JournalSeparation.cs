@@ -25,20 +25,21 @@ internal static class JournalSeparation
         QuorumStore store, PersistenceKeys keys, IReadOnlyDictionary<string, string> endpoints, string backup,
         CancellationToken cancellationToken)
     {
-        // Create a client (a part) for this one cluster. Its name is a placeholder, and its ID (zero) and endpoints are not needed.
-        var part = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["restored"] = store }), keys).Open(new(0, "restored", ""));
+        // Create a client for this one cluster. Its name is a placeholder, and its ID (zero) and endpoints are not needed.
+        var cluster = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["restored"] = store }), keys).Open(
+            new(0, "restored", ""));
 
-        // A share is the cluster's identity and slices within a multi-cluster journal. Without one, there is nothing to detach.
-        var share = part.FindShare((await part.ReadShareAsync(store, cancellationToken).AnyContext()).Found);
-        if (share is null || await part.ReadMapAsync(cancellationToken).AnyContext() is not { } map) return;
-        var origin = $"{backup} {string.Join(' ', map.Clusters.Select(cluster => endpoints[cluster.Name]))}";
+        // A cluster without a slice assignment belongs to no multi-cluster journal, so there is nothing to detach.
+        var assignment = cluster.FindAssignment(await cluster.ReadAssignmentAsync(cancellationToken, store).AnyContext());
+        if (assignment is null || await cluster.ReadMapAsync(cancellationToken).AnyContext() is not { } map) return;
+        var origin = $"{backup} {string.Join(' ', map.Clusters.Select(entry => endpoints[entry.Name]))}";
         var separate = map.WithClusters(map.Clusters.Select(next => new JournalCluster(NewId(next), next.Name, endpoints[next.Name])));
-        var step = new DetachRestoredClusterStep(share.Id, separate.Clusters[map.Find(share.Id)].Id, separate);
-        if (await part.ChangeAsync(step, cancellationToken).AnyContext() == ChangeResult.Outdated)
+        var step = new DetachRestoredClusterStep(assignment.Id, separate.Clusters[map.Find(assignment.Id)].Id, separate);
+        if (await cluster.ChangeAsync(step, cancellationToken).AnyContext() == ChangeResult.Outdated)
             throw new QuorumException(QuorumError.Refused, "the cluster is not freshly restored, so it stays in its journal");
 
         // Setting the lowest bit keeps the ID from being zero.
-        long NewId(JournalCluster cluster) =>
-            BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"{origin} {keys.Prefix} {cluster.Name}"))) | 1;
+        long NewId(JournalCluster entry) =>
+            BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"{origin} {keys.Prefix} {entry.Name}"))) | 1;
     }
 }

@@ -8,9 +8,6 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// Polls all clusters of a journal, and reports for each one how many slices (hash partitions of the persistence IDs) it owns and whether
 /// it can serve them.
 /// </summary>
-/// <remarks>
-/// A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part (<c>JournalPart</c>).
-/// </remarks>
 internal static class JournalStatusPoll
 {
     /// <summary>Returns the status of each cluster, waiting up to <paramref name="timeout"/> for each request.</summary>
@@ -18,11 +15,11 @@ internal static class JournalStatusPoll
     public static async Task<List<JournalClusterStatus>> RunAsync(
         JournalRouter router, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        await WithTimeoutAsync(token => router.GetViewAsync(token).AsTask(), "").AnyContext();
-        var (view, failures) = await router.PollAllAsync(
-            part => WithTimeoutAsync(token => router.VerifyAsync(part, token), part.IsMapped ? $"cluster '{part.Name}': " : ""),
+        await WithTimeoutAsync(token => router.GetTopologyAsync(token).AsTask(), "").AnyContext();
+        var (topology, failures) = await router.PollAllAsync(
+            cluster => WithTimeoutAsync(token => router.VerifyAsync(cluster, token), cluster.HasMap ? $"cluster '{cluster.Name}': " : ""),
             cancellationToken).AnyContext();
-        return Describe(view, failures);
+        return Describe(topology, failures);
 
         async Task WithTimeoutAsync(Func<CancellationToken, Task> request, string subject)
         {
@@ -45,22 +42,21 @@ internal static class JournalStatusPoll
     /// Builds each cluster's status from the map. <paramref name="failures"/> holds each cluster's error by cluster number, or is null if
     /// the clusters were not polled.
     /// </summary>
-    public static List<JournalClusterStatus> Describe(JournalView view, QuorumException?[]? failures = null)
+    public static List<JournalClusterStatus> Describe(JournalTopology topology, QuorumException?[]? failures = null)
     {
-        // A slice's chain lists the number of its current owner first, and then its former owners. Without a map, cluster 0 owns all
-        // slices.
-        var chains = Enumerable.Range(0, Slices.Count).Select(slice => view.Map?.GetChain(slice) ?? [0]).ToList();
+        // For each slice, the index of its current owner, and then those of its former owners. Without a map, cluster 0 owns all slices.
+        var ownersBySlice = Enumerable.Range(0, Slices.Count).Select(slice => topology.Map?.GetChain(slice) ?? [0]).ToList();
 
         // The first SealedMoves reassignments of slices have taken effect, and the rest are only planned.
-        var planned = view.Map?.Moves.Skip(view.Map.SealedMoves).ToList() ?? [];
+        var planned = topology.Map?.Moves.Skip(topology.Map.SealedMoves).ToList() ?? [];
         return
         [
-            .. view.Parts.Select((part, number) => new JournalClusterStatus
+            .. topology.Clusters.Select((cluster, number) => new JournalClusterStatus
             {
-                Name = part.Name,
-                Endpoints = part.Cluster.Endpoints.Split(',', StringSplitOptions.RemoveEmptyEntries),
-                Slices = chains.Count(chain => chain[0] == number),
-                FormerSlices = chains.Count(chain => chain.Skip(1).Contains(number)),
+                Name = cluster.Name,
+                Endpoints = cluster.MapEntry.Endpoints.Split(',', StringSplitOptions.RemoveEmptyEntries),
+                Slices = ownersBySlice.Count(owners => owners[0] == number),
+                FormerSlices = ownersBySlice.Count(owners => owners.Skip(1).Contains(number)),
                 PlannedSlices = planned.Where(move => move.To == number).Sum(move => move.Slices.Length),
                 Problem = failures?[number],
             }),

@@ -12,7 +12,7 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// Why a projection is stopped: by an operator's command, because an import (of events from an export file) could repeat events that it has
 /// handled, or because an operator has removed it. The numeric values are stored, and must not change.
 /// </summary>
-internal enum Halt
+internal enum StopReason
 {
     None = 0,
     ByOperator = 1,
@@ -24,7 +24,7 @@ internal enum Halt
 /// Why a read model may be wrong although its projection keeps running. The numeric values are stored, and must not change.
 /// </summary>
 [Flags]
-internal enum Defects
+internal enum ReadModelDefects
 {
     None = 0,
 
@@ -64,26 +64,24 @@ internal readonly record struct ErasedInFlightEvent(long Code)
 /// three parties:
 /// <list type="bullet">
 /// <item>The application reports its position and its errors.</item>
-/// <item>An operator leaves an order, which is a command to resume or reposition the projection. The application carries it out.</item>
-/// <item>The cluster reads <see cref="Slot"/> when an actor deletes events, and retains copies of those that the projection has not
+/// <item>An operator leaves a request to stop or to resume the projection, which the application carries out.</item>
+/// <item>The cluster reads <see cref="Subscription"/> when an actor deletes events, and retains copies of those that the projection has not
 /// handled.</item>
 /// </list>
-/// Several properties hold a Raft cluster ID. A restore from backup changes that ID, so comparing them with <see cref="RaftId"/> reveals a
-/// restore.
-/// <para>An erasure permanently removes all data of a persistence ID, and an import adds the events of an export file to the
-/// journal.</para>
+/// Several properties hold a Raft cluster ID. A restore from backup changes that ID, so comparing them with <see cref="RaftClusterId"/>
+/// reveals a restore.
 /// </remarks>
-/// <param name="Part">The client for the cluster that stores this registration.</param>
+/// <param name="Cluster">The client for the cluster that stores this registration.</param>
 /// <param name="Name">The projection's name.</param>
-/// <param name="Slot">
+/// <param name="Subscription">
 /// Which events the projection still needs, like a PostgreSQL replication slot: its tag, its handled offsets, and a size limit for the
-/// retained copies (<c>MaxKeptBytes</c>). A limit of zero means that the projection is removed or not registered.
+/// retained copies (<c>MaxKeptBytes</c>).
 /// </param>
-internal sealed record ProjectionRegistration(JournalPart Part, string Name, ProjectionSlot Slot)
+internal sealed record ProjectionRegistration(JournalClusterClient Cluster, string Name, ProjectionSlot Subscription)
 {
     private const int MaxAttempts = 100;
 
-    public Halt Halt { get; init; }
+    public StopReason StopReason { get; init; }
 
     /// <summary>The error that the application last reported, or empty.</summary>
     public string Problem { get; init; } = "";
@@ -91,28 +89,27 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// <summary>Whether the application last reported that none of the projection's workers is running.</summary>
     public bool IsIdle { get; init; }
 
+    /// <summary>A random number that is the same in every cluster, so that the last resume request is carried out only once.</summary>
+    public long ResumeRequestId { get; init; }
+
     /// <summary>
-    /// The ID of the last order: a random number that is the same in every cluster, so that the order is carried out only once.
+    /// The Raft cluster ID under which the pending resume request was stored, or zero if none is pending. If it differs from
+    /// <see cref="RaftClusterId"/>, the request comes from a restored backup.
     /// </summary>
-    public long Order { get; init; }
+    public long ResumeRaftClusterId { get; init; }
+
+    /// <summary>The position that the resume request moves the projection to, or null to continue from the current one.</summary>
+    public JournalPosition? ResumeFrom { get; init; }
 
     /// <summary>
-    /// The Raft cluster ID under which the pending order was stored, or zero if no order is pending. If it differs from
-    /// <see cref="RaftId"/>, the order comes from a restored backup.
-    /// </summary>
-    public long OrderedIn { get; init; }
-
-    /// <summary>The position that the order moves the projection to, or null to continue from the current one.</summary>
-    public JournalPosition? Target { get; init; }
-
-    /// <summary>
-    /// How many lost records (<see cref="SlotCounters.Losses"/>) an operator has acknowledged with an order. The value -1 makes
+    /// How many lost records (<see cref="SlotCounters.Losses"/>) an operator has acknowledged with a resume request. The value -1 makes
     /// <see cref="HasGap"/> true even without losses.
     /// </summary>
     public long AcceptedLosses { get; init; }
 
     /// <summary>
-    /// Whether the slot's tag is the projection's query. It is false only if an operator has positioned a projection that has never run.
+    /// Whether the subscription's tag is the projection's query. It is false only if an operator has positioned a projection that has never
+    /// run.
     /// </summary>
     public bool HasQuery { get; init; }
 
@@ -129,14 +126,14 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// The Raft cluster ID of the store that holds the projection's offsets. It is zero until the application first reports, and after the
     /// projection is removed.
     /// </summary>
-    public long OffsetsIn { get; init; }
+    public long OffsetsRaftClusterId { get; init; }
 
     /// <summary>The known defects, which remain until an operator rebuilds or accepts the read model.</summary>
-    public Defects Defects { get; init; }
+    public ReadModelDefects Defects { get; init; }
 
     /// <summary>
-    /// The erased events in running batches. Each causes <see cref="Defects.MissedErasedEvents"/> if its lease expires before the batch is
-    /// committed.
+    /// The erased events in running batches. Each causes <see cref="ReadModelDefects.MissedErasedEvents"/> if its lease expires before the
+    /// batch is committed.
     /// </summary>
     public IReadOnlyList<ErasedInFlightEvent> ErasedInBatches { get; init; } = [];
 
@@ -150,27 +147,30 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     public long ModifiedAt { get; private init; }
 
     /// <summary>The ID of the Raft cluster that this registration was read from.</summary>
-    public long RaftId { get; private init; }
+    public long RaftClusterId { get; private init; }
 
     /// <summary>The cluster's revision when this registration was read.</summary>
     public long ReadAt { get; private init; }
 
-    public SlotKeys Keys => new(Part.Keys, KeyName.Of(Name));
+    public SlotKeys Keys => new(Cluster.Keys, KeyName.Of(Name));
 
     public bool Exists => ModifiedAt != 0;
 
-    public bool HasOrder => OrderedIn != 0;
+    /// <summary>Whether the projection is registered and not removed, so that the cluster retains deleted events for it.</summary>
+    public bool IsActive => Subscription.MaxKeptBytes > 0;
+
+    public bool HasResumeRequest => ResumeRaftClusterId != 0;
 
     /// <summary>
     /// Whether a worker may still be updating the read model, in which case <c>aq</c> tells the operator to stop the projection before
     /// repositioning it.
     /// </summary>
     /// <remarks>
-    /// That requires a registered projection whose last report was not idle, and which has no pending order. If the projection was told to
-    /// stop, only a nonempty <see cref="Problem"/> shows a live worker: the stop command clears that text, so a running application must
-    /// have written it since.
+    /// That requires a registered projection whose last report was not idle, and which has no pending resume request. If the projection was
+    /// told to stop, only a nonempty <see cref="Problem"/> shows a live worker: the stop command clears that text, so a running application
+    /// must have written it since.
     /// </remarks>
-    public bool MayBeWorking => Exists && !IsIdle && !HasOrder && (Halt == Halt.None || Problem.Length > 0);
+    public bool MayBeWorking => Exists && !IsIdle && !HasResumeRequest && (StopReason == StopReason.None || Problem.Length > 0);
 
     /// <summary>
     /// Whether the projection may lack deleted events that were not retained for it, and no operator has acknowledged that yet.
@@ -178,47 +178,48 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     public bool HasGap => Counters.Losses > AcceptedLosses;
 
     /// <summary>Whether the projection is registered for another query than the one with this tag.</summary>
-    public bool HasOtherQueryThan(string? tag) => HasQuery && Slot.Tag != tag;
+    public bool HasOtherQueryThan(string? tag) => HasQuery && Subscription.Tag != tag;
 
-    public static Task<ProjectionRegistration> ReadAsync(JournalPart part, string name, CancellationToken cancellationToken) =>
-        ReadAsync(part, new(part.Unqueued), name, cancellationToken);
+    public static Task<ProjectionRegistration> ReadAsync(JournalClusterClient cluster, string name, CancellationToken cancellationToken) =>
+        ReadAsync(cluster, new(cluster.UnqueuedStore), name, cancellationToken);
 
     public static async Task<ProjectionRegistration> ReadAsync(
-        JournalPart part, StoreReader reader, string name, CancellationToken cancellationToken)
+        JournalClusterClient cluster, StoreReader reader, string name, CancellationToken cancellationToken)
     {
-        var keys = new SlotKeys(part.Keys, KeyName.Of(name));
+        var keys = new SlotKeys(cluster.Keys, KeyName.Of(name));
 
-        // The registration is stored in the slot key, and the key of the counters has that key as its prefix.
+        // The key of the counters has the registration's key as its prefix.
         var slotAndCounters = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Slot), limit: 2);
         var (found, revision) = await reader.RangeAsync(slotAndCounters, cancellationToken).AnyContext();
         var counters = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Counters) ?? new();
         var registration = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Slot) is { } stored
-            ? Decode(part, name, stored)
-            : new(part, name, new(Tag: null, MaxKeptBytes: 0, ProjectionSlot.At(0)));
+            ? Decode(cluster, name, stored)
+            : new(cluster, name, new(Tag: null, MaxKeptBytes: 0, ProjectionSlot.At(0)));
         return registration with
         {
-            Counters = SlotCounters.Decode(counters.Key.Span, counters.Value.Span), RaftId = part.GetRaftId(found), ReadAt = revision,
+            Counters = SlotCounters.Decode(counters.Key.Span, counters.Value.Span), RaftClusterId = cluster.GetRaftClusterId(found),
+            ReadAt = revision,
         };
     }
 
-    public static async Task<List<string>> ListNamesAsync(JournalPart part, CancellationToken cancellationToken)
+    public static async Task<List<string>> ListNamesAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
-        // Each projection has two keys: its registration (the slot key) and its counters.
-        var request = StoreReader.Request(SlotKeys.GetAll(part.Keys), 2 * ProjectionSlot.MaxPerJournal);
+        // Each projection has two keys: its registration and its counters.
+        var request = StoreReader.Request(SlotKeys.GetAll(cluster.Keys), 2 * ProjectionSlot.MaxPerJournal);
         request.KeysOnly = true;
-        var (found, _) = await part.Unqueued.RangeAsync(request, cancellationToken).AnyContext();
-        return [.. found.Kvs.Select(entry => SlotKeys.FromKey(part.Keys, entry.Key.Span)?.Name.Text).OfType<string>()];
+        var (found, _) = await cluster.UnqueuedStore.RangeAsync(request, cancellationToken).AnyContext();
+        return [.. found.Kvs.Select(entry => SlotKeys.FromKey(cluster.Keys, entry.Key.Span)?.Name.Text).OfType<string>()];
     }
 
     /// <summary>Returns the registrations of a cluster, without those that are removed or corrupt.</summary>
-    public static async Task<List<ProjectionRegistration>> ListAsync(JournalPart part, CancellationToken cancellationToken)
+    public static async Task<List<ProjectionRegistration>> ListAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
         List<ProjectionRegistration> all = [];
-        foreach (var name in await ListNamesAsync(part, cancellationToken).AnyContext())
+        foreach (var name in await ListNamesAsync(cluster, cancellationToken).AnyContext())
         {
             try
             {
-                all.Add(await ReadAsync(part, name, cancellationToken).AnyContext());
+                all.Add(await ReadAsync(cluster, name, cancellationToken).AnyContext());
             }
             catch (InvalidDataException)
             {
@@ -226,19 +227,20 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
             }
         }
 
-        return all.FindAll(stored => stored.Slot.MaxKeptBytes > 0);
+        return all.FindAll(registration => registration.IsActive);
     }
 
     /// <summary>
     /// Reads the registration, applies <paramref name="change"/> and stores the result, retrying after a concurrent modification.
     /// </summary>
     public static async Task ChangeAsync(
-        JournalPart part, string name, Func<ProjectionRegistration, ProjectionRegistration> change, CancellationToken cancellationToken)
+        JournalClusterClient cluster, string name, Func<ProjectionRegistration, ProjectionRegistration> change,
+        CancellationToken cancellationToken)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            var stored = await ReadAsync(part, name, cancellationToken).AnyContext();
-            if (await stored.TryReplaceAsync(change(stored), cancellationToken).AnyContext()) return;
+            var registration = await ReadAsync(cluster, name, cancellationToken).AnyContext();
+            if (await registration.TryReplaceAsync(change(registration), cancellationToken).AnyContext()) return;
         }
 
         throw new QuorumException(QuorumError.Overloaded, $"concurrent changes keep conflicting on the projection '{name}'. Try again");
@@ -248,18 +250,19 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// Copies all registrations to a new cluster, so that it retains deleted events from the start, even for projections that are not
     /// running.
     /// </summary>
-    public static async Task CopyAllAsync(JournalPart from, JournalPart to, CancellationToken cancellationToken)
+    public static async Task CopyAllAsync(JournalClusterClient from, JournalClusterClient to, CancellationToken cancellationToken)
     {
         foreach (var name in await ListNamesAsync(from, cancellationToken).AnyContext())
         {
             var source = await ReadAsync(from, name, cancellationToken).AnyContext();
             await ChangeAsync(to, name, Copy, cancellationToken).AnyContext();
 
-            ProjectionRegistration Copy(ProjectionRegistration stored) => stored.Exists ? stored : stored with
+            ProjectionRegistration Copy(ProjectionRegistration registration) => registration.Exists ? registration : registration with
             {
-                Slot = source.Slot with { Positions = ProjectionSlot.At(0) }, Halt = source.Halt, Order = source.Order,
-                OffsetsIn = source.OffsetsIn, HasQuery = source.HasQuery, Version = source.Version,
-                HandlesErasuresSince = source.HandlesErasuresSince == 0 ? 0 : stored.ReadAt,
+                Subscription = source.Subscription with { Positions = ProjectionSlot.At(0) }, StopReason = source.StopReason,
+                ResumeRequestId = source.ResumeRequestId,
+                OffsetsRaftClusterId = source.OffsetsRaftClusterId, HasQuery = source.HasQuery, Version = source.Version,
+                HandlesErasuresSince = source.HandlesErasuresSince == 0 ? 0 : registration.ReadAt,
             };
         }
     }
@@ -271,18 +274,18 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     public ProjectionRegistration ResolveErasedEvents(Func<ErasedInFlightEvent, bool> hasEnded, bool isCommitted) => this with
     {
         ErasedInBatches = [.. ErasedInBatches.Where(erased => !hasEnded(erased))],
-        Defects = !isCommitted && ErasedInBatches.Any(hasEnded) ? Defects | Defects.MissedErasedEvents : Defects,
+        Defects = !isCommitted && ErasedInBatches.Any(hasEnded) ? Defects | ReadModelDefects.MissedErasedEvents : Defects,
     };
 
     /// <summary>
-    /// Stores <paramref name="next"/> with compare-and-swap, unless it is unchanged. Returns false if the registration was modified since
-    /// it was read.
+    /// Stores <paramref name="updated"/> with compare-and-swap, unless it is unchanged. Returns false if the registration was modified
+    /// since it was read.
     /// </summary>
-    public async Task<bool> TryReplaceAsync(ProjectionRegistration next, CancellationToken cancellationToken)
+    public async Task<bool> TryReplaceAsync(ProjectionRegistration updated, CancellationToken cancellationToken)
     {
-        var value = next.Encode();
+        var value = updated.Encode();
         if (value.AsSpan().SequenceEqual(Encode())) return true;
-        return await Part.ChangeAsync(new UpdateSlotStep(Keys.Name, ModifiedAt, value), cancellationToken).AnyContext() switch
+        return await Cluster.ChangeAsync(new UpdateSlotStep(Keys.Name, ModifiedAt, value), cancellationToken).AnyContext() switch
         {
             ChangeResult.TooManySlots => throw new QuorumException(
                 QuorumError.Refused, $"a journal can have at most {ProjectionSlot.MaxPerJournal} projections. Reuse a removed one's name"),
@@ -290,13 +293,13 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         };
     }
 
-    private static ProjectionRegistration Decode(JournalPart part, string name, KeyValue stored)
+    private static ProjectionRegistration Decode(JournalClusterClient cluster, string name, KeyValue stored)
     {
         var reader = new PackedReader(stored);
-        var registration = new ProjectionRegistration(part, name, ProjectionSlot.Read(ref reader))
+        var registration = new ProjectionRegistration(cluster, name, ProjectionSlot.Read(ref reader))
         {
-            Halt = (Halt)reader.Number(), Problem = reader.Text(), IsIdle = reader.Number() != 0,
-            Order = reader.Number(), OrderedIn = reader.Number(), Target = JournalPosition.Parse(reader.Text()),
+            StopReason = (StopReason)reader.Number(), Problem = reader.Text(), IsIdle = reader.Number() != 0,
+            ResumeRequestId = reader.Number(), ResumeRaftClusterId = reader.Number(), ResumeFrom = JournalPosition.Parse(reader.Text()),
             AcceptedLosses = reader.Number(), ModifiedAt = stored.ModRevision,
         };
 
@@ -309,37 +312,38 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         // A stored value can lack the following fields.
         if (!reader.IsAtEnd)
         {
-            registration = registration with { OffsetsIn = reader.Number() };
+            registration = registration with { OffsetsRaftClusterId = reader.Number() };
 
             // An unused number.
             reader.Number();
         }
 
         registration = reader.IsAtEnd
-            ? registration with { HasQuery = registration is not { OffsetsIn: 0, Halt: not Halt.Removed, Slot.Tag: null } }
+            ? registration with { HasQuery = registration is not { OffsetsRaftClusterId: 0, StopReason: not StopReason.Removed,
+                Subscription.Tag: null } }
             : registration with { HasQuery = reader.Number() != 0, Version = (int)reader.Number(), HandlesErasuresSince = reader.Number() };
         var negated = skipped.Where(offset => offset < 0).Select(offset => -offset).ToList();
         var markers = negated.Where(number => number >= ErasedInFlightEvent.MinCode).Select(code => new ErasedInFlightEvent(code));
         return registration with
         {
             Skipped = Array.FindAll(skipped, offset => offset >= 0),
-            Defects = (Defects)negated.Find(number => number < ErasedInFlightEvent.MinCode),
+            Defects = (ReadModelDefects)negated.Find(number => number < ErasedInFlightEvent.MinCode),
             ErasedInBatches = [.. markers],
         };
     }
 
     private byte[] Encode()
     {
-        var writer = Slot.WriteTo(new()).Number((int)Halt).Text(Problem).Number(IsIdle ? 1 : 0);
-        writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
+        var writer = Subscription.WriteTo(new()).Number((int)StopReason).Text(Problem).Number(IsIdle ? 1 : 0);
+        writer.Number(ResumeRequestId).Number(ResumeRaftClusterId).Text(ResumeFrom?.ToString() ?? "");
         writer.Number(AcceptedLosses).Number(0).Number(0);
 
         // The markers and the defects are stored as negative skipped offsets.
         List<long> skipped = [.. Skipped, .. ErasedInBatches.Select(erased => -erased.Code)];
-        if (Defects != Defects.None) skipped.Add(-(long)Defects);
+        if (Defects != ReadModelDefects.None) skipped.Add(-(long)Defects);
         writer.Number(skipped.Count);
         foreach (var offset in skipped) writer.Number(offset);
-        writer.Number(OffsetsIn).Number(0).Number(HasQuery ? 1 : 0).Number(Version).Number(HandlesErasuresSince);
+        writer.Number(OffsetsRaftClusterId).Number(0).Number(HasQuery ? 1 : 0).Number(Version).Number(HandlesErasuresSince);
         return writer.Written.ToArray();
     }
 }

@@ -9,35 +9,31 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// copy has the original's map (the list of the journal's clusters), so accepting it would modify the original's clusters. Only the
 /// endpoints and the clusters that the operator has named can distinguish a copy from a replacement.
 /// </summary>
-/// <remarks>
-/// A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part (<c>JournalPart</c>).
-/// A cluster's share is the key that stores its identity, its slices and its map version.
-/// </remarks>
 internal static class RestoredCopyGuard
 {
     /// <summary>Throws unless the restored cluster is evidently a replacement for its original.</summary>
     /// <param name="router">A router that also follows the map of a restored cluster.</param>
-    /// <param name="view">The newest map of all clusters.</param>
+    /// <param name="topology">The newest map of all clusters.</param>
     /// <param name="accepted">The name of the cluster that is being accepted.</param>
     /// <param name="isDeclared">Whether the caller already knows that the cluster is a replacement, for example from new endpoints.</param>
     /// <param name="cancellationToken">Cancels the check.</param>
     public static async Task RequireNoCopyAsync(
-        JournalRouter router, JournalView view, string accepted, bool isDeclared, CancellationToken cancellationToken)
+        JournalRouter router, JournalTopology topology, string accepted, bool isDeclared, CancellationToken cancellationToken)
     {
         // Fail if the endpoints of another cluster lead to an instance that was itself replaced earlier. Accepting sends the newest map to
         // all clusters, after which that instance would no longer look outdated, and would serve again.
-        foreach (var other in view.Parts.Where(part => part.Name != accepted))
+        foreach (var other in topology.Clusters.Where(cluster => cluster.Name != accepted))
         {
-            var share = await router.RefreshMapAsync(other, cancellationToken).AnyContext();
-            if (await other.Replacement.IsReplacedAsync(share, cancellationToken).AnyContext()) throw ClusterErrors.Replaced(other);
+            var assignment = await router.RefreshMapAsync(other, cancellationToken).AnyContext();
+            if (await other.Replacement.IsReplacedAsync(assignment, cancellationToken).AnyContext()) throw ClusterErrors.Replaced(other);
         }
 
-        var named = view.Parts.Where(part => router.Connections.IsConfigured(part.Name)).ToList();
-        var belongs = await Task.WhenAll(named.Select(part => BelongsAsync(router, part, cancellationToken))).AnyContext();
+        var named = topology.Clusters.Where(cluster => router.Connections.IsConfigured(cluster.Name)).ToList();
+        var belongs = await Task.WhenAll(named.Select(cluster => BelongsAsync(router, cluster, cancellationToken))).AnyContext();
 
         // "named" are the clusters whose endpoints the operator has given. Accept if the caller has declared a replacement, if a named
         // cluster demonstrably belongs to the journal, or if all clusters are named, so that no endpoints from the map are used.
-        if (isDeclared || belongs.Contains(true) || named.Count == view.Parts.Length) return;
+        if (isDeclared || belongs.Contains(true) || named.Count == topology.Clusters.Length) return;
         throw new QuorumException(
             QuorumError.Refused,
             "the restored cluster is not at its recorded endpoints. It could be a copy, whose map leads to the clusters of the original. "
@@ -46,29 +42,30 @@ internal static class RestoredCopyGuard
     }
 
     /// <summary>Whether a cluster has a slice assignment in the journal, and has been neither restored nor replaced.</summary>
-    public static async Task<bool> IsServingAsync(JournalPart part, CancellationToken cancellationToken)
+    public static async Task<bool> IsServingAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
-        var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
+        var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
 
-        // The share (the cluster's slice assignment) records the Raft cluster ID, which a restore changes.
-        var share = part.FindShare(found);
-        return share?.RaftId == part.GetRaftId(found) && !await part.Replacement.IsReplacedAsync(share, cancellationToken).AnyContext();
+        // The slice assignment records the Raft cluster ID, which a restore changes.
+        var assignment = cluster.FindAssignment(found);
+        return assignment?.RaftId == cluster.GetRaftClusterId(found) && !await cluster.Replacement.IsReplacedAsync(
+            assignment, cancellationToken).AnyContext();
     }
 
     /// <summary>
     /// Whether a cluster that the operator has named serves the journal, or is at the endpoints in the map. Throws if its original still
     /// serves at those endpoints.
     /// </summary>
-    private static async Task<bool> BelongsAsync(JournalRouter router, JournalPart part, CancellationToken cancellationToken)
+    private static async Task<bool> BelongsAsync(JournalRouter router, JournalClusterClient cluster, CancellationToken cancellationToken)
     {
-        if (await IsServingAsync(part, cancellationToken).AnyContext()) return true;
-        var (own, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        if (router.Connections.FindRecorded(part.Cluster) is not { } recorded) return false;
-        var original = new JournalRouter(recorded, router.Keys).Open(part.Cluster);
+        if (await IsServingAsync(cluster, cancellationToken).AnyContext()) return true;
+        var own = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
+        if (router.Connections.FindRecorded(cluster.MapEntry) is not { } recorded) return false;
+        var original = new JournalRouter(recorded, router.Keys).Open(cluster.MapEntry);
         RangeResponse found;
         try
         {
-            (found, _) = await original.ReadShareAsync(original.Unqueued, cancellationToken).AnyContext();
+            found = await original.ReadAssignmentAsync(cancellationToken).AnyContext();
         }
         catch (QuorumException e) when (e.Error != QuorumError.Refused)
         {
@@ -77,12 +74,13 @@ internal static class RestoredCopyGuard
         }
 
         // Equal Raft cluster IDs mean that the map's endpoints lead to the named cluster itself.
-        if (original.GetRaftId(found) == part.GetRaftId(own)) return true;
-        var isServing = original.FindShare(found) is { } share && share.Id == part.Cluster.Id && share.RaftId == original.GetRaftId(found);
+        if (original.GetRaftClusterId(found) == cluster.GetRaftClusterId(own)) return true;
+        var isServing = original.FindAssignment(found) is { } assignment && assignment.Id == cluster.MapEntry.Id
+            && assignment.RaftId == original.GetRaftClusterId(found);
         if (!isServing) return false;
         throw new QuorumException(
             QuorumError.Refused,
-            $"cluster '{part.Name}' still serves the journal at {part.Cluster.Endpoints}. Stop it before you replace it. "
+            $"cluster '{cluster.Name}' still serves the journal at {cluster.MapEntry.Endpoints}. Stop it before you replace it. "
             + "For a copy, use `aq journal restore --copy`");
     }
 }

@@ -17,10 +17,10 @@ namespace ActorQuorum.Journals.Slicing;
 /// because the cluster rejects reads from clients that do not know of the map.
 /// </remarks>
 /// <param name="name">The cluster's name.</param>
-/// <param name="isMapped">Whether the journal has a map.</param>
+/// <param name="hasMap">Whether the journal has a map.</param>
 /// <param name="connect">Returns the underlying gateway. If it throws, the next request calls it again.</param>
 /// <param name="onMisrouted">Adopts the cluster's map, or throws if this is the wrong cluster.</param>
-internal sealed class JournalClusterGateway(string name, bool isMapped, Func<IStoreGateway> connect, Func<Task> onMisrouted) : IStoreGateway
+internal sealed class JournalClusterGateway(string name, bool hasMap, Func<IStoreGateway> connect, Func<Task> onMisrouted) : IStoreGateway
 {
     /// <summary>
     /// The encoded field that flags a read as routed. It is placed before the request's own fields, and the last value wins in protobuf, so
@@ -49,7 +49,7 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
         SendAsync(command, consistency: null, cancellationToken);
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-        SendAsync(isMapped ? AddRoutedFlag(query) : query, consistency, cancellationToken);
+        SendAsync(hasMap ? AddRoutedFlag(query) : query, consistency, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         Inner.WatchAsync(keys, fromRevision, cancellationToken);
@@ -70,7 +70,7 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
                 : Inner.ProposeAsync(request, cancellationToken);
             result = await (consistency is not null && Outage is { } breaker ? breaker.WaitAsync(sending) : sending).AnyContext();
         }
-        catch (QuorumException e) when (isMapped)
+        catch (QuorumException e) when (hasMap)
         {
             var named = new QuorumException(e.Error, AddName(e.Message), e) { Cause = e.Cause };
             Outage?.OnFailed(named);
@@ -87,7 +87,7 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
         }
 
         // Do not prefix this error, because the store recognizes a write that has taken effect by how its error begins.
-        var keepsText = !isMapped || error.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal);
+        var keepsText = !hasMap || error.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal);
         return keepsText ? result : result with { Error = AddName(error) };
     }
 

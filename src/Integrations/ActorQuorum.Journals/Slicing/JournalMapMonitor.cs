@@ -1,3 +1,4 @@
+using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Slicing;
@@ -40,22 +41,21 @@ internal sealed class JournalMapMonitor(JournalRouter router)
     {
         while (!stop.IsCancellationRequested)
         {
-            // The view is the current map with a client (a part) for each cluster. A newer map cancels its Outdated token, which restarts
-            // the watches for the new set of clusters.
-            var view = router.Current!;
-            using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, view.Outdated);
-            await Task.WhenAll(view.Parts.Select(part => FollowAsync(part, ended.Token))).AnyContext();
+            // A newer map cancels the Outdated token, which restarts the watches for the new set of clusters.
+            var topology = router.Topology!;
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, topology.Outdated);
+            await Task.WhenAll(topology.Clusters.Select(cluster => FollowAsync(cluster, ended.Token))).AnyContext();
         }
     }
 
     /// <summary>
     /// Watches one cluster, and retries after errors without reporting them, because the queries report a cluster's errors themselves.
     /// </summary>
-    private async Task FollowAsync(JournalPart part, CancellationToken ended)
+    private async Task FollowAsync(JournalClusterClient cluster, CancellationToken ended)
     {
         while (!ended.IsCancellationRequested)
         {
-            var waiting = WaitForChangeAsync(part, ended);
+            var waiting = WaitForChangeAsync(cluster, ended);
             await waiting.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             if (waiting.IsFaulted) await _backoff.PauseAsync(ended).AnyContext();
             else _backoff.Reset();
@@ -63,16 +63,17 @@ internal sealed class JournalMapMonitor(JournalRouter router)
     }
 
     /// <summary>
-    /// Waits until the cluster's share changes, which is the key that stores its slices and its map version. Verifying the share beforehand
+    /// Waits until the cluster's slice assignment changes, which includes its map version. Verifying the assignment beforehand
     /// makes the router adopt the cluster's map if that is newer.
     /// </summary>
-    private async Task WaitForChangeAsync(JournalPart part, CancellationToken ended)
+    private async Task WaitForChangeAsync(JournalClusterClient cluster, CancellationToken ended)
     {
-        var (found, revision) = await part.ReadShareAsync(part.Unqueued, ended).AnyContext();
-        await router.VerifyAsync(part, found, ended).AnyContext();
+        var (found, revision) = await cluster.UnqueuedStore.RangeAsync(new RangeRequest { Key = cluster.Keys.Share }, ended).AnyContext();
+        await router.VerifyAsync(cluster, found, ended).AnyContext();
 
         // An empty range end selects the single key.
-        await new StoreReader(part.Unqueued).WaitForChangeAsync(new(part.Keys.Share.Memory, default), revision, ended).AnyContext();
+        await new StoreReader(cluster.UnqueuedStore).WaitForChangeAsync(new(cluster.Keys.Share.Memory, default), revision, ended)
+            .AnyContext();
     }
 
     private Task ReleaseAsync()

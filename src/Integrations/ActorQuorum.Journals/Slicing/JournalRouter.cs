@@ -8,12 +8,12 @@ namespace ActorQuorum.Journals.Slicing;
 /// <summary>Routes the requests of one journal to its clusters. Any thread can use this class.</summary>
 /// <remarks>
 /// <para>Persistence IDs are hashed into slices, and a versioned map assigns the slices to clusters. Each cluster stores a copy of the map,
-/// and a key called its share, which holds its own identity, its slices and its map version. A journal on a single cluster has neither, and
-/// is called unmapped.</para>
-/// <para>The router caches the map in a <see cref="JournalView"/>, together with a client (<see cref="JournalPart"/>) for each cluster. The
-/// cache may be stale at any time. A cluster then rejects a write, or reveals a newer version with a read. The router adopts the newer map,
-/// and <see cref="RunAsync"/> retries. Reading a share also verifies that the cluster is the expected one, and has not been restored,
-/// replaced or swapped.</para>
+/// and its slice assignment, which holds its own identity, its slices and its map version. A journal on a single cluster has
+/// neither.</para>
+/// <para>The router caches the map in a <see cref="JournalTopology"/>, together with a client (<see cref="JournalClusterClient"/>) for each
+/// cluster. The cache may be stale at any time. A cluster then rejects a write, or reveals a newer version with a read. The router adopts
+/// the newer map, and <see cref="RunAsync"/> retries. Reading an assignment also verifies that the cluster is the expected one, and has not
+/// been restored, replaced or swapped.</para>
 /// </remarks>
 internal sealed class JournalRouter
 {
@@ -25,19 +25,18 @@ internal sealed class JournalRouter
     private static readonly TimeSpan s_mapRefreshDelay = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly ClusterConnections _connections;
-    private volatile JournalView? _view;
+    private volatile JournalTopology? _topology;
     private Task? _searching;
     private bool _isRefreshingMap;
 
     public JournalRouter(ClusterConnections connections, PersistenceKeys keys)
     {
-        _connections = connections;
+        Connections = connections;
         Keys = keys;
         MapMonitor = new(this);
 
         // With a single configured cluster, nothing needs to be read first, because it rejects unrouted requests once a map exists.
-        if (connections.Names.SequenceEqual([JournalMap.FirstClusterName])) _view = CreateUnmapped();
+        if (connections.Names.SequenceEqual([JournalMap.FirstClusterName])) _topology = CreateSingleClusterTopology();
     }
 
     public static JournalRouter ForOneCluster(QuorumStore store, PersistenceKeys keys) =>
@@ -53,27 +52,27 @@ internal sealed class JournalRouter
     /// </summary>
     public bool AcceptsAnyMap { get; init; }
 
-    public ClusterConnections Connections => _connections;
+    public ClusterConnections Connections { get; }
 
     /// <summary>The cached map with its clusters, or null until the initial lookup has finished.</summary>
-    public JournalView? Current => _view;
+    public JournalTopology? Topology => _topology;
 
     public static QuorumException TooManyChanges() =>
         new(QuorumError.Overloaded, $"the clusters have redirected this request {MaxAttempts} times. Check `aq journal clusters`");
 
-    public ValueTask<JournalView> GetViewAsync(CancellationToken cancellationToken) =>
-        _view is { } view ? new(view) : new(WaitForSearchAsync(cancellationToken));
+    public ValueTask<JournalTopology> GetTopologyAsync(CancellationToken cancellationToken) =>
+        _topology is { } topology ? new(topology) : new(WaitForSearchAsync(cancellationToken));
 
     /// <summary>
     /// Runs <paramref name="work"/> with the current map, and retries it whenever it throws <see cref="StaleRouteException"/>.
     /// </summary>
-    public async Task<T> RunAsync<T>(Func<JournalView, Task<T>> work, CancellationToken cancellationToken)
+    public async Task<T> RunAsync<T>(Func<JournalTopology, Task<T>> work, CancellationToken cancellationToken)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             try
             {
-                return await work(await GetViewAsync(cancellationToken).AnyContext()).AnyContext();
+                return await work(await GetTopologyAsync(cancellationToken).AnyContext()).AnyContext();
             }
             catch (StaleRouteException)
             {
@@ -86,43 +85,48 @@ internal sealed class JournalRouter
 
     /// <summary>
     /// Validates the preceding reads from a cluster. Throws unless it is the expected cluster and its map is not newer than
-    /// <paramref name="view"/>. For a journal without a map, the cluster has already checked the reads itself.
+    /// <paramref name="topology"/>. For a journal without a map, the cluster has already checked the reads itself.
     /// </summary>
-    public async Task ConfirmAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
+    public async Task ConfirmAsync(JournalTopology topology, JournalClusterClient cluster, CancellationToken cancellationToken)
     {
-        if (!part.IsMapped) return;
-        var (found, _) = await part.ReadShareAsync(part.Urgent, cancellationToken).AnyContext();
-        await ConfirmAsync(view, part, found, cancellationToken).AnyContext();
+        if (!cluster.HasMap) return;
+        var found = await cluster.ReadAssignmentAsync(cancellationToken, cluster.UrgentStore).AnyContext();
+        await ConfirmAsync(topology, cluster, found, cancellationToken).AnyContext();
     }
 
-    /// <summary>Validates reads like the other overload, using a response that already includes the share.</summary>
-    public async Task ConfirmAsync(JournalView view, JournalPart part, RangeResponse found, CancellationToken cancellationToken)
+    /// <summary>Validates reads like the other overload, using a response that already includes the assignment.</summary>
+    public async Task ConfirmAsync(
+        JournalTopology topology, JournalClusterClient cluster, RangeResponse found, CancellationToken cancellationToken)
     {
-        if ((await VerifyAsync(part, found, cancellationToken).AnyContext())?.Version > view.Version) throw new StaleRouteException();
+        if ((await VerifyAsync(cluster, found, cancellationToken).AnyContext())?.Version > topology.Version)
+            throw new StaleRouteException();
     }
 
-    /// <summary>Reads a cluster's share, and adopts the cluster's map if that is newer. Throws if the cluster must not be used.</summary>
-    public async Task<JournalShare?> VerifyAsync(JournalPart part, CancellationToken cancellationToken)
+    /// <summary>
+    /// Reads a cluster's assignment, and adopts the cluster's map if that is newer. Throws if the cluster must not be used.
+    /// </summary>
+    public async Task<JournalShare?> VerifyAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
-        var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        return await VerifyAsync(part, found, cancellationToken).AnyContext();
+        var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
+        return await VerifyAsync(cluster, found, cancellationToken).AnyContext();
     }
 
-    /// <summary>Verifies a cluster like the other overload, using a response that already includes the share.</summary>
-    public async Task<JournalShare?> VerifyAsync(JournalPart part, RangeResponse found, CancellationToken cancellationToken)
+    /// <summary>Verifies a cluster like the other overload, using a response that already includes the assignment.</summary>
+    public async Task<JournalShare?> VerifyAsync(JournalClusterClient cluster, RangeResponse found, CancellationToken cancellationToken)
     {
         try
         {
-            var share = part.FindShare(found);
+            var assignment = cluster.FindAssignment(found);
 
-            // The share records the Raft cluster ID under which it was written, and a restore changes that ID.
-            var isRestored = share is not null && share.RaftId != part.GetRaftId(found);
-            await RefreshMapAsync(part, share, adoptsMap: !isRestored || AcceptsAnyMap, cancellationToken).AnyContext();
+            // The assignment records the Raft cluster ID under which it was written, and a restore changes that ID.
+            var isRestored = assignment is not null && assignment.RaftId != cluster.GetRaftClusterId(found);
+            await RefreshMapAsync(cluster, assignment, adoptsMap: !isRestored || AcceptsAnyMap, cancellationToken).AnyContext();
 
             // A restored cluster is tolerated only while a tool with AcceptsAnyMap makes its first contact, before it has a map.
-            if (isRestored && (part.IsMapped || !AcceptsAnyMap)) throw ClusterErrors.Restored(part);
-            if (await part.Replacement.IsReplacedAsync(share, cancellationToken).AnyContext()) throw ClusterErrors.Replaced(part);
-            return part.IsMapped ? part.Share = share ?? throw ClusterErrors.NoShare(part) : share;
+            if (isRestored && (cluster.HasMap || !AcceptsAnyMap)) throw ClusterErrors.Restored(cluster);
+            if (await cluster.Replacement.IsReplacedAsync(assignment, cancellationToken).AnyContext())
+                throw ClusterErrors.Replaced(cluster);
+            return cluster.HasMap ? cluster.VerifiedAssignment = assignment ?? throw ClusterErrors.NoAssignment(cluster) : assignment;
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused)
         {
@@ -132,41 +136,44 @@ internal sealed class JournalRouter
     }
 
     /// <summary>
-    /// Synchronizes the map with a cluster: adopts the cluster's map if it is newer, and sends it the map of <paramref name="view"/> if it
-    /// is older.
+    /// Synchronizes the map with a cluster: adopts the cluster's map if it is newer, and sends it the map of <paramref name="topology"/> if
+    /// it is older.
     /// </summary>
-    public async Task SyncMapAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
+    public async Task SyncMapAsync(JournalTopology topology, JournalClusterClient cluster, CancellationToken cancellationToken)
     {
-        var share = await VerifyAsync(part, cancellationToken).AnyContext();
-        if (share?.Version < view.Version) await part.ChangeAsync(MapStep.Update, view.Map!, cancellationToken).AnyContext();
+        var assignment = await VerifyAsync(cluster, cancellationToken).AnyContext();
+        if (assignment?.Version < topology.Version)
+            await cluster.ChangeAsync(MapStep.Update, topology.Map!, cancellationToken).AnyContext();
     }
 
-    /// <summary>Like <see cref="VerifyAsync(JournalPart, CancellationToken)"/>, but does not reject a restored or empty cluster.</summary>
-    public async Task<JournalShare?> RefreshMapAsync(JournalPart part, CancellationToken cancellationToken)
+    /// <summary>
+    /// Like <see cref="VerifyAsync(JournalClusterClient, CancellationToken)"/>, but does not reject a restored or empty cluster.
+    /// </summary>
+    public async Task<JournalShare?> RefreshMapAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
-        var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        return await RefreshMapAsync(part, part.FindShare(found), adoptsMap: true, cancellationToken).AnyContext();
+        var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
+        return await RefreshMapAsync(cluster, cluster.FindAssignment(found), adoptsMap: true, cancellationToken).AnyContext();
     }
 
     /// <summary>
     /// Sends a request to all clusters concurrently, and repeats that until none has revealed a newer map. Returns each cluster's error, by
     /// cluster number.
     /// </summary>
-    public async Task<(JournalView View, QuorumException?[] Failures)> PollAllAsync(
-        Func<JournalPart, Task> request, CancellationToken cancellationToken)
+    public async Task<(JournalTopology View, QuorumException?[] Failures)> PollAllAsync(
+        Func<JournalClusterClient, Task> request, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var view = await GetViewAsync(cancellationToken).AnyContext();
-            var failures = await Task.WhenAll(view.Parts.Select(TryAsync)).AnyContext();
-            if (view == _view) return (view, failures);
+            var topology = await GetTopologyAsync(cancellationToken).AnyContext();
+            var failures = await Task.WhenAll(topology.Clusters.Select(TryAsync)).AnyContext();
+            if (topology == _topology) return (topology, failures);
         }
 
-        async Task<QuorumException?> TryAsync(JournalPart part)
+        async Task<QuorumException?> TryAsync(JournalClusterClient cluster)
         {
             try
             {
-                await request(part).AnyContext();
+                await request(cluster).AnyContext();
                 return null;
             }
             catch (QuorumException e)
@@ -177,36 +184,38 @@ internal sealed class JournalRouter
     }
 
     /// <summary>Verifies all clusters, and returns the newest map. Throws if any cluster cannot be used.</summary>
-    public async Task<JournalView> RequireAllAsync(CancellationToken cancellationToken)
+    public async Task<JournalTopology> RequireAllAsync(CancellationToken cancellationToken)
     {
-        var (view, failures) = await PollAllAsync(part => VerifyAsync(part, cancellationToken), cancellationToken).AnyContext();
-        return Array.Find(failures, failure => failure is not null) is { } first ? throw first : view;
+        var (topology, failures) = await PollAllAsync(cluster => VerifyAsync(cluster, cancellationToken), cancellationToken).AnyContext();
+        return Array.Find(failures, failure => failure is not null) is { } first ? throw first : topology;
     }
 
     /// <summary>Creates the client for a cluster, which need not be in the map.</summary>
-    public JournalPart Open(JournalCluster cluster) => new(this, cluster, isMapped: true, OnMisroutedAsync, ScheduleMapRefresh);
+    public JournalClusterClient Open(JournalCluster entry) => new(this, entry, hasMap: true, OnMisroutedAsync, ScheduleMapRefresh);
 
     /// <summary>Replaces the cached map if <paramref name="map"/> is newer.</summary>
     public Task AdoptAsync(JournalMap map)
     {
-        JournalView? previous;
+        JournalTopology? previous;
         lock (_gate)
         {
-            previous = _view;
+            previous = _topology;
             if (map.Version <= previous?.Version) return Task.CompletedTask;
-            _view = new(map, [.. map.Clusters.Select(next => previous?.Parts.FirstOrDefault(part => part.Cluster == next) ?? Open(next))]);
+            var clusters = map.Clusters.Select(entry => previous?.Clusters.FirstOrDefault(known => known.MapEntry == entry) ?? Open(entry));
+            _topology = new(map, [.. clusters]);
         }
 
         return previous?.MarkOutdatedAsync() ?? Task.CompletedTask;
     }
 
-    private Task<JournalShare?> OnMisroutedAsync(JournalPart part) => VerifyAsync(part, CancellationToken.None);
+    private Task<JournalShare?> OnMisroutedAsync(JournalClusterClient cluster) => VerifyAsync(cluster, CancellationToken.None);
 
     /// <summary>
-    /// Creates the view of a journal on a single cluster: no map, and one client whose cluster has no ID (zero) and no recorded endpoints.
+    /// Creates the topology of a journal on a single cluster: no map, and one client whose cluster has no ID (zero) and no recorded
+    /// endpoints.
     /// </summary>
-    private JournalView CreateUnmapped() =>
-        new(null, [new(this, new(0, JournalMap.FirstClusterName, ""), isMapped: false, OnMisroutedAsync, ScheduleMapRefresh)]);
+    private JournalTopology CreateSingleClusterTopology() =>
+        new(null, [new(this, new(0, JournalMap.FirstClusterName, ""), hasMap: false, OnMisroutedAsync, ScheduleMapRefresh)]);
 
     /// <summary>
     /// Polls all clusters for a newer map in the background, unless a poll is already running. A failing cluster may have moved to other
@@ -214,32 +223,34 @@ internal sealed class JournalRouter
     /// </summary>
     private void ScheduleMapRefresh()
     {
-        if (_view is not { Map: not null } view || Interlocked.Exchange(ref _isRefreshingMap, true)) return;
+        if (_topology is not { Map: not null } topology || Interlocked.Exchange(ref _isRefreshingMap, true)) return;
         _ = Scheduler.Run(async () =>
         {
             await Task.Delay(s_mapRefreshDelay, Scheduler.Time).AnyContext();
-            Task polling = Task.WhenAll(view.Parts.Select(part => VerifyAsync(part, CancellationToken.None)));
+            Task polling = Task.WhenAll(topology.Clusters.Select(cluster => VerifyAsync(cluster, CancellationToken.None)));
             await polling.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             Volatile.Write(ref _isRefreshingMap, false);
         });
     }
 
     private async Task<JournalShare?> RefreshMapAsync(
-        JournalPart part, JournalShare? share, bool adoptsMap, CancellationToken cancellationToken)
+        JournalClusterClient cluster, JournalShare? assignment, bool adoptsMap, CancellationToken cancellationToken)
     {
-        if (share is null) return null;
-        var known = _view!.Map;
-        if (known is not null && share.JournalId != known.JournalId) throw ClusterErrors.OtherJournal(part);
-        if (adoptsMap && share.Version > (known?.Version ?? 0))
+        if (assignment is null) return null;
+        var known = _topology!.Map;
+        if (known is not null && assignment.JournalId != known.JournalId) throw ClusterErrors.OtherJournal(cluster);
+        if (adoptsMap && assignment.Version > (known?.Version ?? 0))
         {
-            var map = await part.ReadMapAsync(cancellationToken).AnyContext();
-            await AdoptAsync(map?.JournalId == share.JournalId ? map : throw ClusterErrors.NoShare(part)).AnyContext();
+            var map = await cluster.ReadMapAsync(cancellationToken).AnyContext();
+            await AdoptAsync(map?.JournalId == assignment.JournalId ? map : throw ClusterErrors.NoAssignment(cluster)).AnyContext();
         }
 
-        return !part.IsMapped || share.Id == part.Cluster.Id ? share : throw ClusterErrors.Swapped(part, _view.Map!, share);
+        return !cluster.HasMap || assignment.Id == cluster.MapEntry.Id
+            ? assignment
+            : throw ClusterErrors.Swapped(cluster, _topology.Map!, assignment);
     }
 
-    private async Task<JournalView> WaitForSearchAsync(CancellationToken cancellationToken)
+    private async Task<JournalTopology> WaitForSearchAsync(CancellationToken cancellationToken)
     {
         Task searching;
         lock (_gate)
@@ -249,14 +260,14 @@ internal sealed class JournalRouter
         }
 
         await searching.WaitAsync(cancellationToken).AnyContext();
-        return _view!;
+        return _topology!;
     }
 
     private async Task SearchAsync()
     {
         // The clusters' IDs and recorded endpoints are unknown until the map is found, so open them by name alone.
-        List<JournalPart> named = [.. _connections.Names.Select(name => Open(new(0, name, "")))];
+        List<JournalClusterClient> named = [.. Connections.Names.Select(name => Open(new(0, name, "")))];
         if (await MapSearch.FindAsync(named, AcceptsAnyMap).AnyContext() is { } map) await AdoptAsync(map).AnyContext();
-        else _view = CreateUnmapped();
+        else _topology = CreateSingleClusterTopology();
     }
 }

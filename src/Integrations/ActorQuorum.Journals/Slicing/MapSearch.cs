@@ -14,13 +14,13 @@ internal static class MapSearch
     private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns the newest map, or null for a journal on a single cluster.</summary>
-    /// <param name="parts">The clients of the configured clusters.</param>
+    /// <param name="clusters">The clients of the configured clusters.</param>
     /// <param name="acceptsAnyMap">
     /// Whether to also accept the map of a restored cluster, or of another cluster if the first has none.
     /// </param>
-    public static async Task<JournalMap?> FindAsync(List<JournalPart> parts, bool acceptsAnyMap)
+    public static async Task<JournalMap?> FindAsync(List<JournalClusterClient> clusters, bool acceptsAnyMap)
     {
-        var reads = parts.ConvertAll(part => ReadAsync(part, acceptsAnyMap));
+        var reads = clusters.ConvertAll(cluster => ReadAsync(cluster, acceptsAnyMap));
         var waiting = reads.ToList();
         while (waiting.Count > 0 && !reads.Exists(HasMap)) waiting.Remove(await Task.WhenAny(waiting).AnyContext());
         await ((Task)Task.WhenAll(waiting)).WaitAsync(s_grace, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
@@ -29,19 +29,19 @@ internal static class MapSearch
         if (results.Find(result => result.Map is not null) is not { Map: { } map })
         {
             if (results.Find(result => result.Failure is not null) is { Failure: { } failure }) throw failure;
-            return results.Find(result => result.HasStrayData) is { } stray ? throw ClusterErrors.ForeignData(stray.Part) : null;
+            return results.Find(result => result.HasStrayData) is { } stray ? throw ClusterErrors.ForeignData(stray.Cluster) : null;
         }
 
         // The journal's original cluster (the first) must have a map if any other has one, because it gets the map before them. Its
         // response can be older than theirs, so read it again if it had none.
-        if (results.Find(result => result is { Part.Name: JournalMap.FirstClusterName, Failure: null }) is { } first)
+        if (results.Find(result => result is { Cluster.Name: JournalMap.FirstClusterName, Failure: null }) is { } first)
         {
-            var own = first.Map ?? await first.Part.ReadMapAsync(CancellationToken.None).AnyContext();
-            map = own ?? (acceptsAnyMap ? map : throw ClusterErrors.NoShare(first.Part));
+            var own = first.Map ?? await first.Cluster.ReadMapAsync(CancellationToken.None).AnyContext();
+            map = own ?? (acceptsAnyMap ? map : throw ClusterErrors.NoAssignment(first.Cluster));
         }
 
         return results.Find(result => result.Map is { } other && other.JournalId != map.JournalId) is { } foreign
-            ? throw ClusterErrors.OtherJournal(foreign.Part)
+            ? throw ClusterErrors.OtherJournal(foreign.Cluster)
             : results.Select(result => result.Map ?? map).MaxBy(found => found.Version);
 
         static bool HasMap(Task<ClusterResult> read) => read is { IsCompletedSuccessfully: true, Result.Map: not null };
@@ -51,22 +51,22 @@ internal static class MapSearch
     /// Reads one cluster. It checks for data before it reads the map, because a joining cluster gets its map before any data, so data
     /// without a map is then certainly foreign.
     /// </summary>
-    private static async Task<ClusterResult> ReadAsync(JournalPart part, bool acceptsAnyMap)
+    private static async Task<ClusterResult> ReadAsync(JournalClusterClient cluster, bool acceptsAnyMap)
     {
         try
         {
-            var hasData = part.Name != JournalMap.FirstClusterName && await part.HasDataAsync(CancellationToken.None).AnyContext();
-            var map = await part.ReadMapAsync(CancellationToken.None).AnyContext();
-            if (map is null || acceptsAnyMap) return new(part, map, hasData, Failure: null);
-            var (found, _) = await part.ReadShareAsync(part.Unqueued, CancellationToken.None).AnyContext();
+            var hasData = cluster.Name != JournalMap.FirstClusterName && await cluster.HasDataAsync(CancellationToken.None).AnyContext();
+            var map = await cluster.ReadMapAsync(CancellationToken.None).AnyContext();
+            if (map is null || acceptsAnyMap) return new(cluster, map, hasData, Failure: null);
+            var found = await cluster.ReadAssignmentAsync(CancellationToken.None).AnyContext();
 
-            // The share (the cluster's slice assignment) records the Raft cluster ID, which a restore changes.
-            if (part.FindShare(found)?.RaftId != part.GetRaftId(found)) throw ClusterErrors.Restored(part);
-            return new(part, map, hasData, Failure: null);
+            // The slice assignment records the Raft cluster ID, which a restore changes.
+            if (cluster.FindAssignment(found)?.RaftId != cluster.GetRaftClusterId(found)) throw ClusterErrors.Restored(cluster);
+            return new(cluster, map, hasData, Failure: null);
         }
         catch (QuorumException e)
         {
-            return new(part, Map: null, HasStrayData: false, e);
+            return new(cluster, Map: null, HasStrayData: false, e);
         }
     }
 
@@ -74,5 +74,5 @@ internal static class MapSearch
     /// What one cluster returned. <c>HasStrayData</c> matters only without a map: a cluster other than the first then holds journal data
     /// that it should not have.
     /// </summary>
-    private sealed record ClusterResult(JournalPart Part, JournalMap? Map, bool HasStrayData, QuorumException? Failure);
+    private sealed record ClusterResult(JournalClusterClient Cluster, JournalMap? Map, bool HasStrayData, QuorumException? Failure);
 }

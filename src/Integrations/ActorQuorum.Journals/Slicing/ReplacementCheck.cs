@@ -12,10 +12,8 @@ namespace ActorQuorum.Journals.Slicing;
 /// map (its list of clusters), and accepting a replacement advances that version by two large leaps. This class reads the other clusters'
 /// versions at a cluster's first response, and at each response that follows five seconds of silence. It rejects the response if the
 /// cluster is about two leaps behind.
-/// <para>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several. A cluster's share is the key
-/// that stores its identity, its slices and its map version.</para>
 /// </remarks>
-internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
+internal sealed class ReplacementCheck(JournalRouter router, JournalClusterClient cluster)
 {
     /// <summary>A jump in the map's version that is far larger than adding clusters can ever cause.</summary>
     public const long Leap = 1 << 16;
@@ -42,17 +40,15 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
     private long? _lastResponseAt;
     private Task _polling = Task.CompletedTask;
 
-    /// <summary>
-    /// Whether the cluster that returned <paramref name="share"/> (its slice assignment and map version) has been replaced.
-    /// </summary>
-    public async Task<bool> IsReplacedAsync(JournalShare? share, CancellationToken cancellationToken)
+    /// <summary>Whether the cluster that returned <paramref name="assignment"/>  has been replaced.</summary>
+    public async Task<bool> IsReplacedAsync(JournalShare? assignment, CancellationToken cancellationToken)
     {
-        var version = router.Current!.Version;
-        if (share is null || version - share.Version < MinMissedVersions) return false;
+        var version = router.Topology!.Version;
+        if (assignment is null || version - assignment.Version < MinMissedVersions) return false;
 
-        // Read the share again, because it may have been read before the leaps.
-        var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        return part.FindShare(found) is { } current && current.RaftId == part.GetRaftId(found)
+        // Read the assignment again, because it may have been read before the leaps.
+        var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
+        return cluster.FindAssignment(found) is { } current && current.RaftId == cluster.GetRaftClusterId(found)
             && version - current.Version >= MinMissedVersions;
     }
 
@@ -64,15 +60,15 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
     public async Task OnResponseAsync(bool isWrite)
     {
         // Without a map there are no other clusters to ask, as when the restore command works on a single cluster.
-        if (router.Current?.Map is null) return;
+        if (router.Topology?.Map is null) return;
         await PollAfterSilenceAsync().AnyContext();
 
         // If the cluster's last known version is far behind, verify the cluster, which throws if it was replaced. A write may have been
         // stored by then, so its outcome is reported as unknown.
-        if (router.Current!.Version - (part.Share?.Version ?? 0) < MinMissedVersions) return;
+        if (router.Topology!.Version - (cluster.VerifiedAssignment?.Version ?? 0) < MinMissedVersions) return;
         try
         {
-            await router.VerifyAsync(part, CancellationToken.None).AnyContext();
+            await router.VerifyAsync(cluster, CancellationToken.None).AnyContext();
         }
         catch (QuorumException e) when (isWrite)
         {
@@ -93,17 +89,17 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
 
     private async Task PollOtherClustersAsync()
     {
-        var polling = Task.WhenAll(router.Current!.Parts.Where(other => other.Name != part.Name).Select(PollAsync));
+        var polling = Task.WhenAll(router.Topology!.Clusters.Where(other => other.Name != cluster.Name).Select(PollAsync));
         await polling.WaitAsync(s_grace, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Makes the router adopt another cluster's map if that is at least one leap ahead.</summary>
-    private async Task PollAsync(JournalPart other)
+    private async Task PollAsync(JournalClusterClient other)
     {
         try
         {
-            var (found, _) = await other.ReadShareAsync(other.Unqueued, CancellationToken.None).AnyContext();
-            if (other.FindShare(found)?.Version - router.Current!.Version >= Leap)
+            var found = await other.ReadAssignmentAsync(CancellationToken.None).AnyContext();
+            if (other.FindAssignment(found)?.Version - router.Topology!.Version >= Leap)
                 await router.VerifyAsync(other, found, CancellationToken.None).AnyContext();
         }
         catch (QuorumException)

@@ -12,19 +12,11 @@ namespace ActorQuorum.Journals.Snapshots;
 /// An actor that keeps a newer snapshot relies on it, so older ones are deleted only if that snapshot still exists, which a restore could
 /// have changed. An actor that deletes its last snapshot does so on purpose, so the ID's <see cref="IdRecord"/> is first updated to no
 /// longer require a snapshot for recovery.
-/// <para>Terms:</para>
-/// <list type="bullet">
-/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
-/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
-/// <item>An ID moves when its slice is reassigned to another cluster, its new owner. Its stored events stay in the former owner.</item>
-/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
-/// (<c>DeletedTo</c>).</item>
-/// </list>
 /// </remarks>
 /// <param name="snapshots">The snapshot store.</param>
 /// <param name="persistenceId">The persistence ID.</param>
 /// <param name="actor">The actor that requested the delete, or null for a tool.</param>
-internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persistenceId, Incarnation? actor)
+internal sealed class SnapshotDeleter(MultiClusterSnapshots snapshots, string persistenceId, Incarnation? actor)
 {
     private readonly JournalRouter _router = snapshots.Router;
     private readonly KeyName _id = KeyName.Of(persistenceId);
@@ -36,30 +28,30 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     public bool FollowsFailedSave { get; init; }
 
     public Task DeleteAsync(SnapshotCriteria criteria, CancellationToken cancellationToken) => _router.RunAsync(
-        async view =>
+        async topology =>
         {
-            var toDelete = await snapshots.ListMetadataAsync(view, _id, criteria, cancellationToken).AnyContext();
+            var toDelete = await snapshots.ListMetadataAsync(topology, _id, criteria, cancellationToken).AnyContext();
             var surviving = FindSurvivingSnapshot(criteria);
             var deletesNewest = toDelete.Exists(listed => listed.SequenceNr >= (surviving?.SequenceNr ?? 0));
 
             // Verify that the actor's history is still the stored one before deleting its newest snapshot. Do the same if the surviving
             // snapshot is in another cluster than the deleted ones, because a restore of one cluster may have lost the events that it was
             // built from.
-            var spansClusters = surviving is not null && toDelete.Exists(listed => !surviving.IsIn(listed.Part));
+            var spansClusters = surviving is not null && toDelete.Exists(listed => !surviving.IsIn(listed.Cluster));
             if ((deletesNewest || spansClusters) && actor?.Journal is not null)
             {
-                var (_, limit) = await actor.RequireForDeleteAsync(view: null, cancellationToken).AnyContext();
+                var (_, limit) = await actor.RequireForDeleteAsync(topology: null, cancellationToken).AnyContext();
                 criteria = criteria with { MaxSequenceNr = Math.Min(criteria.MaxSequenceNr, limit) };
                 toDelete.RemoveAll(listed => listed.SequenceNr > limit);
             }
 
             if (actor is null) toDelete.ForEach(listed => snapshots.Deleted.Add(persistenceId, listed.SequenceNr, listed.CreatedAt));
-            if (deletesNewest) await ClearSnapshotRequirementAsync(view, toDelete, criteria, cancellationToken).AnyContext();
+            if (deletesNewest) await ClearSnapshotRequirementAsync(topology, toDelete, criteria, cancellationToken).AnyContext();
             if (surviving is null) actor?.Snapshot = null;
 
             // Delete in the oldest cluster first, so that an interruption does not make an older snapshot the latest.
-            foreach (var cluster in toDelete.GroupBy(listed => listed.Part).Reverse())
-                await DeleteInAsync(view, cluster.Key, cluster, surviving, cancellationToken).AnyContext();
+            foreach (var inCluster in toDelete.GroupBy(listed => listed.Cluster).Reverse())
+                await DeleteInAsync(topology, inCluster.Key, inCluster, surviving, cancellationToken).AnyContext();
 
             return true;
         },
@@ -73,39 +65,42 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         actor?.Snapshot is { } known && !criteria.Matches(known.SequenceNr, known.Timestamp) ? known : null;
 
     private async Task DeleteInAsync(
-        JournalView view, JournalPart part, IEnumerable<ListedSnapshot> toDelete, KnownSnapshot? surviving,
+        JournalTopology topology, JournalClusterClient cluster, IEnumerable<ListedSnapshot> toDelete, KnownSnapshot? surviving,
         CancellationToken cancellationToken)
     {
-        var owner = view.GetOwner(_id);
+        var owner = topology.GetOwner(_id);
 
-        // The ID's slice (hash partition) is settled once the owner has received all records from the former owners.
-        var isSettled = owner.Share?.IsSettled(Slices.Of(_id)) == true;
+        var isMoveComplete = owner.HasAllRecordsFor(_id);
 
         // If the surviving snapshot is in this cluster, make each delete conditional on it. Otherwise check beforehand that it exists.
-        var condition = surviving?.IsIn(part) == true
-            ? Txn.CreatedAt(part.Keys.Snapshot(_id, surviving.SequenceNr), surviving.CreatedAt)
+        var condition = surviving?.IsIn(cluster) == true
+            ? Txn.CreatedAt(cluster.Keys.Snapshot(_id, surviving.SequenceNr), surviving.CreatedAt)
             : null;
         if (surviving is not null && condition is null) await surviving.RequireAsync(_id, cancellationToken).AnyContext();
-        var hasOwnPrefix = actor?.Journal is { } journal && journal.Keys.Prefix != part.Keys.Prefix;
+        var hasOwnPrefix = actor?.Journal is { } journal && journal.Keys.Prefix != cluster.Keys.Prefix;
 
         // Before deleting in a former owner, write a delete marker (a key that records the delete in both clusters), so that a recovery can
         // detect that a restore of the owner has lost the newer snapshot. The ID's records normally reveal that loss, so the marker is
         // needed only if they are still being copied, are under another key prefix, or expect the snapshot in the former owner.
-        if (part != owner && (!isSettled || hasOwnPrefix || await IsSnapshotColocatedAsync(view, part, cancellationToken).AnyContext()))
-            await DeleteMarkers.WriteAsync(view, part, _id, cancellationToken).AnyContext();
+        if (cluster != owner
+            && (!isMoveComplete || hasOwnPrefix || await IsSnapshotColocatedAsync(topology, cluster, cancellationToken).AnyContext()))
+            await DeleteMarkers.WriteAsync(topology, cluster, _id, cancellationToken).AnyContext();
         foreach (var listed in toDelete)
         {
-            var isDeleted = await snapshots.Open(part).TryDeleteAsync(_id, listed, condition, cancellationToken).AnyContext();
+            var isDeleted = await snapshots.Open(cluster).TryDeleteAsync(_id, listed, condition, cancellationToken).AnyContext();
             if (!isDeleted && surviving is not null) await surviving.RequireAsync(_id, cancellationToken).AnyContext();
         }
 
-        if (part == owner || !isSettled) return;
-        var location = await IdLocation.FindAsync(_router, view, _id, isUrgent: false, cancellationToken).AnyContext();
-        var reads = await ConfirmedReads.OpenAsync(_router, view, part, isUrgent: false, cancellationToken).AnyContext();
-        if (await reads.Reader.FindFirstAsync(part.Keys.Snapshots(_id, 0), cancellationToken).AnyContext() is not null) return;
+        if (cluster == owner || !isMoveComplete) return;
+        var location = await IdLocation.FindAsync(_router, topology, _id, isUrgent: false, cancellationToken).AnyContext();
+        var reads = await ConfirmedReads.OpenAsync(_router, topology, cluster, isUrgent: false, cancellationToken).AnyContext();
+        if (await reads.Reader.FindFirstAsync(cluster.Keys.Snapshots(_id, 0), cancellationToken).AnyContext() is not null) return;
 
         // The former owner has no snapshots left, so remove it from the clusters that the record lists.
-        var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt) { EmptiedClusters = 1L << view.Parts.IndexOf(part) };
+        var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt)
+        {
+            EmptiedClusters = 1L << topology.Clusters.IndexOf(cluster),
+        };
         await owner.ChangeAsync(release, cancellationToken).AnyContext();
     }
 
@@ -114,9 +109,10 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     /// of the former owner can bring it back. Without a delete marker, the missing snapshot would then look as if the actor no longer
     /// needed any.
     /// </summary>
-    private async Task<bool> IsSnapshotColocatedAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
+    private async Task<bool> IsSnapshotColocatedAsync(
+        JournalTopology topology, JournalClusterClient former, CancellationToken cancellationToken)
     {
-        var reads = await ConfirmedReads.OpenAsync(_router, view, former, isUrgent: false, cancellationToken).AnyContext();
+        var reads = await ConfirmedReads.OpenAsync(_router, topology, former, isUrgent: false, cancellationToken).AnyContext();
         return (await reads.ReadRecordAsync(_id, cancellationToken).AnyContext()).IsSnapshotColocated;
     }
 
@@ -125,23 +121,23 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     /// </summary>
     private async Task<IdRecord?> FindUnmovedAsync(JournalRouter journal, IdLocation location, CancellationToken cancellationToken)
     {
-        // There is none if the record has been copied (Earlier is set), if the slice is settled, or if the journal has only one cluster
-        // (Share is null).
-        if (location.Record.Earlier is not null || location.Part.Share?.IsSettled(Slices.Of(_id)) != false) return null;
-        var reader = new ChainReader(journal, isUrgent: false);
-        return (await reader.FindChainAsync(location, 1, location.Record.Head, cancellationToken).AnyContext()).UnmovedRecord;
+        // There is none if the record has been copied (Earlier is set), if the owner has received all records, or if the journal has only
+        // one cluster (and so no slice assignment).
+        if (location.Record.Earlier is not null || location.Cluster.VerifiedAssignment?.IsSettled(Slices.Of(_id)) != false) return null;
+        var reader = new MultiClusterEventReader(journal, isUrgent: false);
+        return (await reader.FindPlacementAsync(location, 1, location.Record.Head, cancellationToken).AnyContext()).UnmovedRecord;
     }
 
     /// <summary>
     /// Clears the record's need for a snapshot if this delete removes all snapshots that replace the ID's deleted events.
     /// </summary>
     private async Task ClearSnapshotRequirementAsync(
-        JournalView view, List<ListedSnapshot> toDelete, SnapshotCriteria criteria, CancellationToken cancellationToken)
+        JournalTopology topology, List<ListedSnapshot> toDelete, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
         if (toDelete.MaxBy(listed => listed.SequenceNr) is not { } newest) return;
-        var journal = actor?.Journal ?? (newest.Manifest.Basis is null ? _router : snapshots.GetJournal(newest.Manifest.Journal));
+        var journal = actor?.Journal ?? (newest.Manifest.LastEvent is null ? _router : snapshots.GetJournal(newest.Manifest.Journal));
         var location = await IdLocation.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
-        location = await new RecordMover(journal).CompleteAsync(location, cancellationToken).AnyContext();
+        location = await new IdRecordMover(journal).CompleteAsync(location, cancellationToken).AnyContext();
         var unmoved = await FindUnmovedAsync(journal, location, cancellationToken).AnyContext();
         var record = unmoved ?? location.Record;
         var deletedTo = record.DeletedTo;
@@ -150,7 +146,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var isNeeded = record.NeedsSnapshot || (FollowsFailedSave && (deletedTo > 0 || record.Head == 0));
         if (!isNeeded || newest.SequenceNr < deletedTo) return;
         var replacing = SnapshotCriteria.All with { MinSequenceNr = deletedTo };
-        var replacements = await snapshots.ListMetadataAsync(view, _id, replacing, cancellationToken).AnyContext();
+        var replacements = await snapshots.ListMetadataAsync(topology, _id, replacing, cancellationToken).AnyContext();
         if (replacements.Exists(listed => !criteria.Matches(listed.SequenceNr, listed.Manifest.Timestamp))) return;
         if (FollowsFailedSave)
         {
@@ -162,16 +158,16 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
 
         // Only the owner's record can be changed, so finish copying the records there. Repeat that once per owner, because the ID can move
         // again meanwhile.
-        HashSet<string> settled = [];
-        while (!location.IsAtOwner && settled.Add(location.View.GetOwner(_id).Name))
+        HashSet<string> completedOwners = [];
+        while (!location.IsAtOwner && completedOwners.Add(location.Topology.GetOwner(_id).Name))
         {
-            await new RecordMover(journal).SettleSliceAsync(_id, cancellationToken).AnyContext();
+            await new IdRecordMover(journal).CompleteMovesToOwnerAsync(_id, cancellationToken).AnyContext();
             location = await IdLocation.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
         }
 
         // The ID has moved again, or has written to its new owner before its record arrived there, so start again.
         if (!location.IsAtOwner || (unmoved is not null && location.Record.DeletedTo < deletedTo)) throw new StaleRouteException();
         var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt) { SnapshotUnneededAt = deletedTo };
-        await location.Part.ChangeAsync(release, cancellationToken).AnyContext();
+        await location.Cluster.ChangeAsync(release, cancellationToken).AnyContext();
     }
 }

@@ -36,7 +36,8 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
 
         // Each chunk rewrites the marker, on condition that the marker is unchanged. Revision zero requires that it does not exist yet.
         var revision = 0L;
-        for (var (number, remaining) = (0, bytes.AsMemory()); !remaining.IsEmpty; number++)
+        var remaining = bytes.AsMemory();
+        for (var number = 0; !remaining.IsEmpty; number++)
         {
             var chunk = remaining[..Math.Min(chunkBytes, remaining.Length)];
             var txn = new TxnRequest
@@ -44,8 +45,9 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
                 Compare = { Txn.ModifiedAt(key, revision), conditions },
                 Success = { Txn.Put(key, value), Txn.Put(keys.Chunk(upload, number), Txn.Wrap(chunk)) },
             };
-            (var response, revision) = await store.CommitAsync(txn, cancellationToken).AnyContext();
-            if (!response.Succeeded) throw Interrupted();
+            var committed = await store.CommitAsync(txn, cancellationToken).AnyContext();
+            if (!committed.Response.Succeeded) throw Interrupted();
+            revision = committed.Revision;
             remaining = remaining[chunk.Length..];
         }
 

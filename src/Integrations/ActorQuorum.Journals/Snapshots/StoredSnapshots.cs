@@ -8,18 +8,18 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.Snapshots;
 
 /// <summary>A stored snapshot with its cluster and the revisions of its key. The payload of a chunked snapshot is empty.</summary>
-internal sealed record ListedSnapshot(JournalPart Part, long SequenceNr, long CreatedAt, long ModifiedAt, SnapshotManifest Manifest);
+internal sealed record ListedSnapshot(
+    JournalClusterClient Cluster, long SequenceNr, long CreatedAt, long ModifiedAt, SnapshotManifest Manifest);
 
 /// <summary>
 /// Saves, lists and deletes serialized Akka.Persistence snapshots in one cluster. A snapshot exists exactly as long as its
 /// <see cref="SnapshotManifest"/> key does, so a large snapshot's chunks are uploaded first.
 /// </summary>
-/// <remarks>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</remarks>
-internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
+internal sealed class StoredSnapshots(JournalClusterClient cluster, int chunkBytes)
 {
-    private readonly PersistenceKeys _keys = part.Keys;
+    private readonly PersistenceKeys _keys = cluster.Keys;
 
-    public SnapshotUploads Uploads { get; } = new(part.NonUrgent, part.Keys, chunkBytes);
+    public SnapshotUploads Uploads { get; } = new(cluster.Store, cluster.Keys, chunkBytes);
 
     /// <summary>Saves a snapshot, and returns the create revision of its key, or null if a condition is false.</summary>
     /// <remarks>
@@ -27,17 +27,17 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
     /// ID may have been erased and reused, and the existing snapshot would then belong to the new actor.
     /// </remarks>
     public async Task<long?> TrySaveAsync(
-        KeyName id, long sequenceNr, SnapshotManifest whole, List<Compare> conditions, Func<Task>? check,
+        KeyName id, long sequenceNr, SnapshotManifest snapshot, List<Compare> conditions, Func<Task>? check,
         CancellationToken cancellationToken)
     {
-        var bytes = whole.Payload.Bytes;
+        var bytes = snapshot.Payload.Bytes;
 
-        // In a multi-cluster journal, each member cluster has a share key with its identity. Require that key, because a cluster that was
-        // emptied would otherwise accept the write, and a cluster with stray data cannot rejoin the journal.
-        Compare[] isMember = part.IsMapped ? [Txn.Exists(_keys.Share)] : [];
+        // In a multi-cluster journal, each member cluster has a slice assignment with its identity. Require that key, because a cluster
+        // that was emptied would otherwise accept the write, and a cluster with stray data cannot rejoin the journal.
+        Compare[] isMember = cluster.HasMap ? [Txn.Exists(_keys.Share)] : [];
         var txn = new TxnRequest { Compare = { conditions, isMember } };
         if (bytes.Length <= Uploads.ChunkBytes)
-            return await TryPublishAsync(txn, id, sequenceNr, whole, check, cancellationToken).AnyContext();
+            return await TryPublishAsync(txn, id, sequenceNr, snapshot, check, cancellationToken).AnyContext();
         var upload = new Guid([.. BitConverter.GetBytes(Scheduler.NewId()), .. BitConverter.GetBytes(Scheduler.NewId())]);
         long? createdAt = null;
         try
@@ -45,7 +45,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
             var markerRevision = await Uploads.WriteAsync(id, upload, bytes, isMember, cancellationToken).AnyContext();
             txn.Compare.Add(Txn.ModifiedAt(_keys.Upload(id), markerRevision));
             txn.Success.Add(Txn.Delete(_keys.Upload(id)));
-            var manifest = whole with { Payload = whole.Payload with { Bytes = [] }, Upload = upload, ChunkedBytes = bytes.Length };
+            var manifest = snapshot with { Payload = snapshot.Payload with { Bytes = [] }, Upload = upload, ChunkedBytes = bytes.Length };
             createdAt = await TryPublishAsync(txn, id, sequenceNr, manifest, check, cancellationToken).AnyContext();
             return createdAt;
         }
@@ -67,7 +67,8 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
             foreach (var entry in page)
             {
                 var sequenceNr = PersistenceKeys.GetSnapshotSequenceNr(entry.Key);
-                var listed = new ListedSnapshot(part, sequenceNr, entry.CreateRevision, entry.ModRevision, SnapshotManifest.Decode(entry));
+                var listed = new ListedSnapshot(
+                    cluster, sequenceNr, entry.CreateRevision, entry.ModRevision, SnapshotManifest.Decode(entry));
                 if (criteria.Matches(sequenceNr, listed.Manifest.Timestamp)) yield return listed;
             }
         }
@@ -79,7 +80,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
     public async Task<Payload?> ReadPayloadAsync(SnapshotManifest manifest, bool isUrgent, CancellationToken cancellationToken)
     {
         if (manifest.Upload is not { } upload) return manifest.Payload;
-        var bytes = await Uploads.ReadAsync(new(part.GetStore(isUrgent)), upload, manifest.ChunkedBytes, cancellationToken).AnyContext();
+        var bytes = await Uploads.ReadAsync(new(cluster.GetStore(isUrgent)), upload, manifest.ChunkedBytes, cancellationToken).AnyContext();
         return bytes is null ? null : manifest.Payload with { Bytes = bytes };
     }
 
@@ -89,11 +90,11 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
     /// </summary>
     public async Task<SnapshotManifest?> ReadWholeAsync(KeyName id, ListedSnapshot listed, CancellationToken cancellationToken)
     {
-        var (entry, _) = await new StoreReader(part.NonUrgent).GetAsync(_keys.Snapshot(id, listed.SequenceNr), cancellationToken)
+        var (entry, _) = await cluster.Reader.GetAsync(_keys.Snapshot(id, listed.SequenceNr), cancellationToken)
             .AnyContext();
         if (entry is null) return null;
         var manifest = SnapshotManifest.Decode(entry);
-        if (manifest.Basis != listed.Manifest.Basis) return null;
+        if (manifest.LastEvent != listed.Manifest.LastEvent) return null;
         var payload = await ReadPayloadAsync(manifest, isUrgent: false, cancellationToken).AnyContext();
         return payload is null ? null : manifest with { Payload = payload.Value, Upload = null, ChunkedBytes = 0 };
     }
@@ -105,7 +106,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         var txn = new TxnRequest { Compare = { Txn.ModifiedAt(key, listed.ModifiedAt) }, Success = { Txn.Delete(key) } };
         if (condition is not null) txn.Compare.Add(condition);
         if (listed.Manifest.Upload is { } upload) txn.Success.Add(Txn.Delete(_keys.Chunks(upload)));
-        return (await part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded;
+        return (await cluster.Store.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded;
     }
 
     /// <summary>
@@ -118,7 +119,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         var key = _keys.Snapshot(id, sequenceNr);
         steps.Success.Add(Txn.Put(key, manifest.Encode()));
         if (await TryCommitAsync(replaced: null).AnyContext() is { } createdAt) return createdAt;
-        var (existing, _) = await new StoreReader(part.NonUrgent).GetAsync(key, cancellationToken).AnyContext();
+        var (existing, _) = await cluster.Reader.GetAsync(key, cancellationToken).AnyContext();
         if (existing is null) return null;
         if (check is not null) await check().AnyContext();
         return await TryCommitAsync(existing).AnyContext();
@@ -129,7 +130,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
             txn.Compare.Add(Txn.ModifiedAt(key, replaced?.ModRevision ?? 0));
             if (replaced is not null && SnapshotManifest.Decode(replaced).Upload is { } upload)
                 txn.Success.Add(Txn.Delete(_keys.Chunks(upload)));
-            var (response, revision) = await part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext();
+            var (response, revision) = await cluster.Store.CommitAsync(txn, cancellationToken).AnyContext();
             return response.Succeeded ? replaced?.CreateRevision ?? revision : null;
         }
     }

@@ -76,7 +76,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys, Func
         [.. tags.Select(tag => new DeletedEntry(tag, record.Epoch, stored.CreateRevision, record.LastSequenceNr))];
 
     private static EventRecord KeepAfter(EventRecord record, long sequenceNr) =>
-        record with { Events = [.. record.Events.Where(next => next.SequenceNr > sequenceNr)] };
+        record with { Events = [.. record.Events.Where(stored => stored.SequenceNr > sequenceNr)] };
 
     /// <summary>
     /// Sends and clears the collected deletes in small commands, because a record can have thousands of tags, and a full store accepts only

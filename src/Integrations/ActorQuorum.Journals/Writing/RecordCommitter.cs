@@ -7,16 +7,15 @@ namespace ActorQuorum.Journals.Writing;
 
 /// <summary>Stores a batch of journal writes in one cluster, in order, with a single append command.</summary>
 /// <remarks>A batch that is too large is split in half.</remarks>
-internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, IndexPacking sharing = IndexPacking.Auto)
+internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, IndexPacking packing = IndexPacking.Auto)
 {
     private const int UsualRecordBytes = 256;
 
-    /// <inheritdoc cref="AppendBatch.ShareId"/>
     /// <summary>
     /// The cluster's ID within a multi-cluster journal, which the cluster checks before it accepts a write. Null for a journal on one
     /// cluster.
     /// </summary>
-    public long? ShareId { get; init; }
+    public long? ClusterIdInMap { get; init; }
 
     /// <summary>Completes the task of each write. Returns the error if a whole request failed.</summary>
     public async Task<Exception?> CommitAsync(List<RecordWrite> writes)
@@ -63,13 +62,13 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, I
     /// <summary>Returns one result byte per write.</summary>
     private Task<ReadOnlyMemory<byte>> AppendAsync(List<RecordWrite> writes)
     {
-        var request = AppendBatch.Begin(keys, writes.Count, (writes.Count + 1) * UsualRecordBytes, sharing, ShareId);
+        var request = AppendBatch.Begin(keys, writes.Count, (writes.Count + 1) * UsualRecordBytes, packing, ClusterIdInMap);
         var scratch = new PackedWriter(UsualRecordBytes);
         foreach (var write in writes)
         {
             write.AddTo(request, scratch);
-            if (ShareId is not null) request.Number(write.Continues ? 1 : 0);
-            AppendBatch.WriteFingerprints(request, write.Writer, write.KnownWriter);
+            if (ClusterIdInMap is not null) request.Number(write.Continues ? 1 : 0);
+            AppendBatch.WriteFingerprints(request, write.WriterHash, write.KnownWriterHash);
         }
 
         return store.ExecuteAsync(CommandKind.Append, request, CancellationToken.None);

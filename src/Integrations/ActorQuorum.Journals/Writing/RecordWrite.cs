@@ -36,21 +36,18 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     /// <summary>The stored head that caused this write to be rejected (<c>long.MaxValue</c> if the ID is being erased), or null.</summary>
     public long? ConflictingHead { get; private set; }
 
-    /// <inheritdoc cref="AppendRecord.IsContinuation"/>
     /// <summary>
     /// Whether the write continues a history whose last event was verified in the cluster that owned the persistence ID before.
     /// </summary>
     public bool Continues { get; set; }
 
-    /// <inheritdoc cref="AppendRecord.KnownWriter"/>
-    /// <summary>The writer fingerprint that the last stored event must have, or null to skip that check.</summary>
-    public int? KnownWriter { get; set; }
+    /// <summary>The writer hash that the last stored event must have, or null to skip that check.</summary>
+    public int? KnownWriterHash { get; set; }
 
-    /// <inheritdoc cref="AppendRecord.Writer"/>
     /// <summary>The fingerprint (a hash of the writer GUID) of the actor incarnation that makes this write.</summary>
-    public int Writer
+    public int WriterHash
     {
-        get => field != 0 ? field : field = _events[^1].Writer;
+        get => field != 0 ? field : field = _events[^1].WriterHash;
         init;
     }
 
@@ -59,8 +56,8 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     public void Add(ReadOnlySpan<StoredEvent> events, long sizeBytes)
     {
         _events.AddRange(events);
-        foreach (var next in events)
-            foreach (var tag in next.Tags)
+        foreach (var stored in events)
+            foreach (var tag in stored.Tags)
                 (_tags ??= []).Add(tag);
         SizeBytes += sizeBytes;
     }
@@ -94,7 +91,10 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
 
     private RecordWrite Copy(long highest)
     {
-        var copy = new RecordWrite(persistenceId, highest, cancellationToken) { Writer = Writer, KnownWriter = KnownWriter };
+        var copy = new RecordWrite(persistenceId, highest, cancellationToken)
+        {
+            WriterHash = WriterHash, KnownWriterHash = KnownWriterHash,
+        };
         copy.Add([.. _events], SizeBytes);
         return copy;
     }

@@ -87,9 +87,9 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
     private bool IsDeleted((string Id, long SequenceNr) key) => key.SequenceNr <= _deletedTo.GetValueOrDefault(key.Id);
 
-    private void RecordEvent(string id, StoredEvent next) => Require(
-        _stored.TryAdd((id, next.SequenceNr), next.Timestamp) || _stored[(id, next.SequenceNr)] == next.Timestamp,
-        "OneEventPerSequenceNumber", $"'{id}' has two different events with number {next.SequenceNr}");
+    private void RecordEvent(string id, StoredEvent stored) => Require(
+        _stored.TryAdd((id, stored.SequenceNr), stored.Timestamp) || _stored[(id, stored.SequenceNr)] == stored.Timestamp,
+        "OneEventPerSequenceNumber", $"'{id}' has two different events with number {stored.SequenceNr}");
 
     private void RecordOffset(FoundEvent found) => Require(
         _serialsByOffset.TryAdd(found.Offset, found.Event.Timestamp) || _serialsByOffset[found.Offset] == found.Event.Timestamp,
@@ -115,8 +115,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         var (highest, _) = await reader.ReadHighestAsync(KeyName.Of(id), default);
         await foreach (var page in reader.ReadAsync(KeyName.Of(id), 1, highest, default))
         {
-            page.ForEach(next => RecordEvent(id, next));
-            missing.ExceptWith(page.Select(next => (id, next.SequenceNr)));
+            page.ForEach(stored => RecordEvent(id, stored));
+            missing.ExceptWith(page.Select(stored => (id, stored.SequenceNr)));
         }
 
         // Deleted events may be missing, but the highest sequence number must still cover them.
@@ -141,7 +141,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         foreach (var (write, events) in writes.Where(next => next.Write.Task.Exception is null))
         {
             var id = write.PersistenceId;
-            Array.ForEach(events, next => RecordEvent(id, next));
+            Array.ForEach(events, stored => RecordEvent(id, stored));
             _acknowledged++;
 
             // After a quarter of the writes, delete all but the last few events, except for the first persistence ID.
@@ -189,8 +189,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
         var expected = 1L;
         await foreach (var page in reader.ReadAsync(write.Id, 1, long.MaxValue, default))
-            foreach (var next in page)
-                Require(next.SequenceNr == expected++, "JournalsHaveNoHoles", $"'{id}' lacks the event before {next.SequenceNr}");
+            foreach (var stored in page)
+                Require(stored.SequenceNr == expected++, "JournalsHaveNoHoles", $"'{id}' lacks the event before {stored.SequenceNr}");
     }
 
     /// <summary>

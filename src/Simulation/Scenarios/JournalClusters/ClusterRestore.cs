@@ -58,23 +58,24 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         var adminRouter = program.CreateRouter(configuresAll: true, acceptsAnyMap: true);
 
         // The view is the current routing of persistence IDs to clusters, and each part is one cluster.
-        var (view, _) = await adminRouter.PollAllAsync(part => adminRouter.RefreshMapAsync(part, default), default);
-        foreach (var id in ledger.Ids.Where(id => view.GetOwner(KeyName.Of(id)).Name == Name))
+        var (topology, _) = await adminRouter.PollAllAsync(cluster => adminRouter.RefreshMapAsync(cluster, default), default);
+        foreach (var id in ledger.Ids.Where(id => topology.GetOwner(KeyName.Of(id)).Name == Name))
         {
-            var reader = new ChainReader(adminRouter, isUrgent: true);
+            var reader = new MultiClusterEventReader(adminRouter, isUrgent: true);
             await RequireNamedErrorAsync(reader.ReadHighestAsync(id, default), $"a recovery of '{id}'");
 
             // A write must fail whichever sequence number its writer believes to be the highest.
             for (var highest = 0; highest <= ledger.GetHighest(id); highest++)
-                await RequireNamedErrorAsync(new SlicedWriter(adminRouter).WriteAsync(ledger.CreateWrite(id, highest, out _)), "a write");
+                await RequireNamedErrorAsync(
+                    new MultiClusterWriter(adminRouter).WriteAsync(ledger.CreateWrite(id, highest, out _)), "a write");
         }
 
         var map = await new JournalGrowth(adminRouter).AcceptAsync(Name, endpoints: null, default);
-        var mapRecord = await adminRouter.VerifyAsync(adminRouter.Current!.Parts[map.Find(Name)], default);
+        var mapRecord = await adminRouter.VerifyAsync(adminRouter.Topology!.Clusters[map.Find(Name)], default);
 
         // The routing map assigns persistence IDs to clusters. Accepting a restored cluster must advance the map's version by
         // MissedVersions, so that the cluster which it replaced is recognized as outdated if it ever comes back.
-        var expected = view.Version + ReplacementCheck.MissedVersions;
+        var expected = topology.Version + ReplacementCheck.MissedVersions;
         Require(
             mapRecord!.Version == expected, "RestoresKeepTheSeals", $"cluster {Name} serves with version {mapRecord.Version} of the map");
         var router = program.CreateRouter(configuresAll: true);
@@ -100,9 +101,9 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         try
         {
             var recovery = await IdRecovery.BeginAsync(router, new(id) { HasRequestedSnapshot = true }, default);
-            var highest = recovery.Head;
+            var highest = recovery.HighestSequenceNr;
             await foreach (var page in recovery.ReplayAsync(1, highest, default))
-                numbers.AddRange(page.Select(next => next.SequenceNr));
+                numbers.AddRange(page.Select(stored => stored.SequenceNr));
             foreach (var (previous, next) in numbers.Zip([.. numbers.Skip(1), highest + 1]))
             {
                 var isComplete = next == previous + 1 || ledger.WasDeleted(id, next - 1, highest);

@@ -33,7 +33,7 @@ internal sealed class ErasureWorkload(ClusterSet clusters, EventLedger ledger)
         _number++;
         var id = $"{clusters.Random.Below(9999)}-erased-{_number}!";
         var secret = $"secret-{_number}!";
-        var writer = new SlicedWriter(router, IndexPacking.On);
+        var writer = new MultiClusterWriter(router, IndexPacking.On);
         var highest = 0L;
         for (var round = 0; round < 3; round++)
         {

@@ -58,9 +58,9 @@ internal sealed class EventLedger(ClusterSet clusters)
     }
 
     /// <summary>Records an event that was written or read, and checks that no different event has the same sequence number.</summary>
-    public void Observe(string id, StoredEvent next) => Require(
-        _serials.TryAdd((id, next.SequenceNr), next.Timestamp) || _serials[(id, next.SequenceNr)] == next.Timestamp,
-        "OneEventPerSequenceNumber", $"'{id}' has two different events with number {next.SequenceNr}");
+    public void Observe(string id, StoredEvent stored) => Require(
+        _serials.TryAdd((id, stored.SequenceNr), stored.Timestamp) || _serials[(id, stored.SequenceNr)] == stored.Timestamp,
+        "OneEventPerSequenceNumber", $"'{id}' has two different events with number {stored.SequenceNr}");
 
     /// <summary>
     /// Records that the events up to <paramref name="to"/> may be deleted from now on, by a writer whose highest sequence number is
@@ -91,11 +91,11 @@ internal sealed class EventLedger(ClusterSet clusters)
         var previous = 0L;
         await foreach (var page in replay(KeyName.Of(id), highest))
         {
-            foreach (var next in page)
+            foreach (var stored in page)
             {
-                RequireNoHole(id, previous, next.SequenceNr);
-                Observe(id, next);
-                previous = next.SequenceNr;
+                RequireNoHole(id, previous, stored.SequenceNr);
+                Observe(id, stored);
+                previous = stored.SequenceNr;
             }
         }
 

@@ -67,14 +67,14 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
     private async Task ListAsync(JournalRouter router)
     {
         _listedIds = [];
-        await foreach (var page in new SlicedQueries(router, IsLive: true).PersistenceIdsAsync())
+        await foreach (var page in new MultiClusterQueries(router, IsLive: true).PersistenceIdsAsync())
             foreach (var id in page.Where(ledger.Ids.Contains))
                 Require(_listedIds.Add(id), "ProjectionsMissNothing", $"'{id}' is listed twice");
     }
 
     private async Task ProjectAsync(JournalRouter router, Projection projection)
     {
-        var queries = new SlicedQueries(router, IsLive: true) { Slices = projection.Slices };
+        var queries = new MultiClusterQueries(router, IsLive: true) { Slices = projection.Slices };
         var position = JournalPosition.Parse(projection.Offset)!;
         var pages = projection.Id is { } only
             ? queries.ByPersistenceIdAsync(only, position.GetOffset(0) + 1, long.MaxValue)

@@ -33,7 +33,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 
         // A random IndexPacking (Auto, On or Off) controls whether the writer stores the query index entries of several writes under one
         // key.
-        var writer = new SlicedWriter(router, (IndexPacking)clusters.Random.Below(3));
+        var writer = new MultiClusterWriter(router, (IndexPacking)clusters.Random.Below(3));
         Dictionary<string, long> highestSequenceNrs = [];
         return async () =>
         {
@@ -41,7 +41,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 
             // Occasionally make every endpoint lead to the wrong cluster, but only once the router knows the routing map (which assigns
             // persistence IDs to clusters).
-            program.EndpointShift = usesWrongEndpoints && router.Current?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
+            program.EndpointShift = usesWrongEndpoints && router.Topology?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
             var ids = ledger.Ids.Where(_ => clusters.Random.Below(3) == 0).ToList();
             await Task.WhenAll(ids.Select(id => RequireServedAsync(program, () => WriteAsync(router, writer, highestSequenceNrs, id))));
         };
@@ -64,7 +64,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         }
     }
 
-    private async Task WriteAsync(JournalRouter router, SlicedWriter writer, Dictionary<string, long> highestSequenceNrs, string id)
+    private async Task WriteAsync(JournalRouter router, MultiClusterWriter writer, Dictionary<string, long> highestSequenceNrs, string id)
     {
         if (!highestSequenceNrs.Remove(id, out var highest) || clusters.Random.Below(8) == 0)
         {
@@ -88,7 +88,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         var to = highestSequenceNrs[id] - clusters.Random.Below(6);
         ledger.BeginDelete(id, to, highestSequenceNrs[id]);
         await new IdDeleter(router, id, actor: null).DeleteAsync(to, mayExceed: null, default);
-        await foreach (var page in new ChainReader(router, isUrgent: true).ReadAsync(KeyName.Of(id), 1, to, default))
+        await foreach (var page in new MultiClusterEventReader(router, isUrgent: true).ReadAsync(KeyName.Of(id), 1, to, default))
             Require(page.Count == 0, "DeletesLeaveNothing", $"'{id}' still has events up to {to}");
     }
 
@@ -119,7 +119,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 
     private long Acknowledge(string id, StoredEvent[] events)
     {
-        Array.ForEach(events, next => ledger.Observe(id, next));
+        Array.ForEach(events, stored => ledger.Observe(id, stored));
         Acknowledged++;
         return events[^1].SequenceNr;
     }

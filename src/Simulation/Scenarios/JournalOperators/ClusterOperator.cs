@@ -60,7 +60,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         }
 
         if (_adding is not null) await GrowAsync();
-        foreach (var router in context.Connect().Routers) await new RecordMover(router).SettleAsync(default);
+        foreach (var router in context.Connect().Routers) await new IdRecordMover(router).CompleteMovesAsync(default);
     }
 
     private async Task AcceptAsync(PersistenceKeys keys, string name)
@@ -69,7 +69,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
 
         // There is nothing to accept if this key prefix (the journal's or the snapshot store's) has no routing map, or the map does not
         // list the cluster.
-        if (!((await router.GetViewAsync(default)).Map?.Find(name) >= 0)) return;
+        if (!((await router.GetTopologyAsync(default)).Map?.Find(name) >= 0)) return;
         var endpoints = _moved.Contains(name) ? context.Addresses[name] : null;
         await context.RunInterruptiblyAsync(token => new JournalGrowth(router).AcceptAsync(name, endpoints, token));
     }

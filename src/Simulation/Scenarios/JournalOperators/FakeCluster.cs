@@ -57,7 +57,7 @@ internal sealed class FakeCluster
         var records = RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, request)).Payload.Span).Kvs;
         return records.SelectMany(
             stored => EventRecord.Decode(stored).Events,
-            (stored, next) => (BitConverter.ToInt32(next.Payload.Bytes), stored.CreateRevision));
+            (stored, storedEvent) => (BitConverter.ToInt32(storedEvent.Payload.Bytes), stored.CreateRevision));
     }
 
     /// <summary>Applies a command. A journal append is first stamped with the cluster ID and the time, as a real leader would do.</summary>

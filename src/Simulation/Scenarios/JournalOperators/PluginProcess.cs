@@ -24,9 +24,9 @@ internal sealed class PluginProcess
 
     public JournalRouter Journal => Routers[0];
 
-    public SlicedWriter Writer { get; }
+    public MultiClusterWriter Writer { get; }
 
-    public SlicedSnapshots Snapshots { get; }
+    public MultiClusterSnapshots Snapshots { get; }
 
     public Task<ErasedId> EraseAsync(string id, CancellationToken cancellationToken) =>
         new IdEraser(Journal, id) { Snapshots = Routers.ElementAtOrDefault(1) }.EraseAsync(waitsForFiles: false, cancellationToken);

@@ -17,7 +17,7 @@ namespace ActorQuorum.Proofs.JournalOperators;
 internal sealed class ProjectionChecks
 {
     private const string Results = "results";
-    private const string Offsets = $"{ProjectionPlan.Root}sum/offsets/";
+    private const string Offsets = $"{ProjectionSettings.Root}sum/offsets/";
     private const int ManualBatchSize = 5;
 
     private static readonly TimeSpan s_maxRunTime = TimeSpan.FromSeconds(2);
@@ -41,28 +41,29 @@ internal sealed class ProjectionChecks
     /// </summary>
     public async Task ReportAsync()
     {
-        var plan = CreatePlan();
-        var admin = new ProjectionAdmin(plan.Journal);
-        var all = await admin.ReadAsync(plan.Name, default);
+        var projection = CreatePlan();
+        var admin = new ProjectionAdmin(projection.Journal);
+        var all = await admin.ReadAsync(projection.Name, default);
 
         // An order is an operator's request to move a projection to a target offset. Without a target, it tells a halted projection to
         // continue where it stopped.
-        if (all.Any(stored => stored.Halt != Halt.None || stored.HasOrder)) await admin.OrderAsync(plan.Name, target: null, default);
+        if (all.Any(registration => registration.StopReason != StopReason.None || registration.HasResumeRequest))
+            await admin.RequestResumeAsync(projection.Name, target: null, default);
         for (var cluster = 0; cluster < all.Length; cluster++)
         {
-            var registrar = new Registrar(plan, cluster);
-            registrar.Poll(await ProjectionFolder.OpenAsync(plan, default), isReporter: true, default);
-            await registrar.CurrentPoll;
+            var poller = new RegistrationPoller(projection, cluster);
+            poller.Poll(await ProjectionCoordination.OpenAsync(projection, default), isReporter: true, default);
+            await poller.CurrentPoll;
         }
     }
 
     public async Task RunWorkersAsync()
     {
         if (_mustRebuild) await RebuildAsync();
-        var plan = CreatePlan();
+        var projection = CreatePlan();
         var count = 1 + (int)_context.Random.Below(4);
         var workers = Enumerable.Range(0, count).Where(_ => _context.IsEnding || _context.Random.Below(4) > 0)
-            .Select(worker => new ProjectionWorker(plan, Offsets, SliceRange.ForWorker(worker, count))).ToList();
+            .Select(worker => new ProjectionWorker(projection, Offsets, SliceRange.ForWorker(worker, count))).ToList();
         var runTime = _context.IsEnding ? s_maxRunTime : _context.Random.Between(TimeSpan.Zero, s_maxRunTime);
         using var stop = new CancellationTokenSource(runTime, Scheduler.Time);
         await Task.WhenAll(workers.Select(worker => worker.RunAsync(stop.Token, stop.Token)));
@@ -70,7 +71,7 @@ internal sealed class ProjectionChecks
 
     public async Task RunManualProjectionAsync()
     {
-        var queries = new SlicedQueries(_context.Connect().Journal, IsLive: !_context.IsEnding);
+        var queries = new MultiClusterQueries(_context.Connect().Journal, IsLive: !_context.IsEnding);
         using var stop = new CancellationTokenSource(_context.IsEnding ? Timeout.InfiniteTimeSpan : s_maxRunTime, Scheduler.Time);
         List<FoundEvent> batch = [];
         var hasEvents = false;
@@ -95,7 +96,7 @@ internal sealed class ProjectionChecks
         {
             // The query failed midway. The suggested offset must not skip an event of the partial batch, which is discarded.
             var resume = JournalPosition.Parse(text)!;
-            var skipsEvent = batch.Exists(found => found.Offset <= resume.GetOffset(found.Cluster));
+            var skipsEvent = batch.Exists(found => found.Offset <= resume.GetOffset(found.ClusterIndex));
             Require(!skipsEvent, "ProjectionsMissNothing", $"the advice to continue from {text} skips an event that is not stored");
             _manualOffset = text;
         }
@@ -118,7 +119,8 @@ internal sealed class ProjectionChecks
         var repeated = _context.Ledger.Restores > 0 ? null : results.Find(entry => entry.Version > 1);
         Require(repeated is null, "ProjectionsCountOnce", $"the runner has stored {repeated?.Key} twice");
         var seen = results.Select(entry => entry.Key.ToString()).ToHashSet();
-        await foreach (var page in new SlicedQueries(_context.Connect().Journal, IsLive: false).ByTagAsync(null, JournalPosition.Start))
+        await foreach (var page in new MultiClusterQueries(_context.Connect().Journal, IsLive: false).ByTagAsync(
+            null, JournalPosition.Start))
         {
             foreach (var name in page.Where(found => !_context.Ledger.Resurrected.Contains(GetSerial(found))).Select(GetName))
             {
@@ -133,17 +135,17 @@ internal sealed class ProjectionChecks
         var serials = seen.Select(name => int.Parse(name.Split('/')[^1], CultureInfo.InvariantCulture));
         if (_context.Ledger.Untouched.Except(serials).ToList() is [var deleted, ..]) return $"the runner lacks the deleted event {deleted}";
         var registrations = await new ProjectionAdmin(_context.Connect().Journal).ReadAsync("sum", default);
-        return registrations.Any(stored => stored.Counters.KeptBytes > 0) ? "handled events are still kept" : null;
+        return registrations.Any(registration => registration.Counters.KeptBytes > 0) ? "handled events are still kept" : null;
     }
 
-    private ProjectionPlan CreatePlan() => new("sum", _context.Connect().Journal, _store, Tag: null, HandleAsync)
+    private ProjectionSettings CreatePlan() => new("sum", _context.Connect().Journal, _store, Tag: null, HandleAsync)
     {
         BatchSize = 1 + (int)_context.Random.Below(4), ContinuesAfterRestore = true, MaxBackoff = TimeSpan.FromMilliseconds(400),
         Failed = OnFailed,
     };
 
     private static string GetName(FoundEvent found) =>
-        FormattableString.Invariant($"{Results}/{found.Cluster}/{found.Offset}/{GetSerial(found)}");
+        FormattableString.Invariant($"{Results}/{found.ClusterIndex}/{found.Offset}/{GetSerial(found)}");
 
     private static int GetSerial(FoundEvent found) => BitConverter.ToInt32(found.Event.Payload.Bytes);
 

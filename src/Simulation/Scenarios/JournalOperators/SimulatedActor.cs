@@ -40,13 +40,13 @@ internal sealed class SimulatedActor
         var recovery = await IdRecovery.BeginAsync(program.Journal, actor._incarnation, default);
 
         // Head is the journal's highest sequence number, so there is nothing to replay after the snapshot.
-        if (from > recovery.Head) return actor;
-        await foreach (var page in recovery.ReplayAsync(from, recovery.Head, default))
+        if (from > recovery.HighestSequenceNr) return actor;
+        await foreach (var page in recovery.ReplayAsync(from, recovery.HighestSequenceNr, default))
             actor.State = [.. actor.State, .. page.Select(ReadSerial)];
         return actor;
 
-        static int ReadSerial(StoredEvent next) =>
-            next.Corruption is { } corruption ? throw corruption : BitConverter.ToInt32(next.Payload.Bytes);
+        static int ReadSerial(StoredEvent stored) =>
+            stored.Corruption is { } corruption ? throw corruption : BitConverter.ToInt32(stored.Payload.Bytes);
     }
 
     /// <summary>Persists, in one atomic write, the events by which <paramref name="next"/> extends the current state.</summary>

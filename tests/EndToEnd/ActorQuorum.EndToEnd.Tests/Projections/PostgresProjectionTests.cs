@@ -68,12 +68,12 @@ public sealed class PostgresProjectionTests(PostgresFixture postgres) : IClassFi
         await PrepareAsync();
         var writer = await StartAsync(new TotalsHost(_store, _database) { Handler = null });
         await DepositAsync(writer);
-        var plan = new ProjectionPlan(TotalsHost.Projection, writer.Journal.Router, _store, Tag: null, _ => Task.CompletedTask)
+        var projection = new ProjectionSettings(TotalsHost.Projection, writer.Journal.Router, _store, Tag: null, _ => Task.CompletedTask)
         {
             Database = _database,
         };
         var copy = await WorkerOffsets.ClaimAsync(_store, "former/", SliceRange.All, default);
-        var former = await DatabaseOffsets.ClaimAsync(plan, "former/", copy, isAccepted: false, default);
+        var former = await DatabaseOffsets.ClaimAsync(projection, "former/", copy, isAccepted: false, default);
         var commit = former.TryCommitAsync(WriteAndBlockAsync, [JournalPosition.After(1)], default);
         await hasWritten.Task.InTime();
 
@@ -131,7 +131,7 @@ public sealed class PostgresProjectionTests(PostgresFixture postgres) : IClassFi
         replays.Distinct().ShouldBe([false]);
         replays.Clear();
 
-        await admin.OrderAsync(TotalsHost.Projection, JournalPosition.Start, default);
+        await admin.RequestResumeAsync(TotalsHost.Projection, JournalPosition.Start, default);
 
         await ShouldBeExactAsync(host);
         replays.Distinct().ShouldBe([true]);

@@ -102,7 +102,7 @@ internal sealed class ConcurrentReadProperties(Random random)
     }
 
     private Task QueryIdAsync(PluginProcess process) =>
-        CheckAsync(new SlicedQueries(process.Journal, IsLive: false).ByPersistenceIdAsync(_history.Id, 0, long.MaxValue).ListAsync());
+        CheckAsync(new MultiClusterQueries(process.Journal, IsLive: false).ByPersistenceIdAsync(_history.Id, 0, long.MaxValue).ListAsync());
 
     private Task QueryIndexAsync(PluginProcess process) => CheckAsync(process.QueryAsync());
 

@@ -34,7 +34,7 @@ internal sealed class ContinuedIdProperties(Random random, FakeJournal site, Plu
     private async Task RunAsync()
     {
         var stored = Plant();
-        var reader = new ChainReader(process.Journal, isUrgent: false);
+        var reader = new MultiClusterEventReader(process.Journal, isUrgent: false);
         var place = await reader.FindAsync(_id.Name, default);
         var known = Math.Max(0, (int)stored.Head + random.Pick(-1, 0, 0, 0, 0, 1));
         var writer = random.Pick(null, "writer", "writer", "other");
@@ -70,7 +70,7 @@ internal sealed class ContinuedIdProperties(Random random, FakeJournal site, Plu
     private async Task<(Task Answer, List<RecordWrite> Writes)> WriteAsync(int known, string? writer)
     {
         var first = Create(_id.Text, known, sizeBytes: 0);
-        first.KnownWriter = writer is null ? null : PlantedId.GetMark(writer);
+        first.KnownWriterHash = writer is null ? null : PlantedId.GetMark(writer);
         if (random.OneIn(2))
         {
             var writing = process.Writer.WriteAsync(first);
@@ -96,12 +96,12 @@ internal sealed class ContinuedIdProperties(Random random, FakeJournal site, Plu
     }
 
     /// <summary>The new record lacks a delete of the former cluster, so it cannot confirm what a reader has seen there.</summary>
-    private async Task CompleteAsync(ChainReader reader, IdLocation before)
+    private async Task CompleteAsync(MultiClusterEventReader reader, IdLocation before)
     {
         var deletedTo = random.Next(1, _head + 1);
         _id.Delete(_former, deletedTo, PlantedId.GetMark("writer"), needsSnapshot: true);
         (await reader.ReadAgainAsync(before, from: 1, default)).ShouldBeNull();
-        var place = await new RecordMover(process.Journal).CompleteAsync(await reader.FindAsync(_id.Name, default), default);
+        var place = await new IdRecordMover(process.Journal).CompleteAsync(await reader.FindAsync(_id.Name, default), default);
         place.Record.DeletedTo.ShouldBe(deletedTo);
         place.Record.NeedsSnapshot.ShouldBeTrue();
         place.Record.Earlier.ShouldNotBeNull().Head.ShouldBe(_head);

@@ -57,7 +57,8 @@ internal sealed class EventChainProperties(Random random, FakeJournal site, Jour
         await QueryAsync(from: 1);
         foreach (var saved in new[] { _deletedTo, EarlierHead, random.Next(Last + 1) }) await RecoverAsync(saved);
         if (_deletedTo > 0) return;
-        var left = await new ChainReader(router, isUrgent: false) { ToleratesHoles = true }.ReadAsync(_id.Name, 1, Last, default)
+        var left = await new MultiClusterEventReader(router, isUrgent: false) { ToleratesHoles = true }.ReadAsync(
+            _id.Name, 1, Last, default)
             .ListAsync();
         left.Select(ListActor.GetSerial).ShouldBe([.. PlantedId.Between(1, _keptTo), .. PlantedId.Between(_lostTo + 1, Last)], Description);
     }
@@ -114,7 +115,7 @@ internal sealed class EventChainProperties(Random random, FakeJournal site, Jour
 
     private async Task QueryAsync(int from)
     {
-        var reading = new ChainReader(router, isUrgent: false).ReadAsync(_id.Name, from, Last, default).ListAsync();
+        var reading = new MultiClusterEventReader(router, isUrgent: false).ReadAsync(_id.Name, from, Last, default).ListAsync();
         await RequireAsync(reading, from, works: !IsLostFrom(from), "query");
 
         // The other errors advise to try again, which would never help.
@@ -133,7 +134,7 @@ internal sealed class EventChainProperties(Random random, FakeJournal site, Jour
         async Task<List<StoredEvent>> ReplayAsync()
         {
             var recovery = await IdRecovery.BeginAsync(router, _id.Load(router, saved, isForeign ? "foreign" : GetWriter(saved)), default);
-            return await recovery.ReplayAsync(saved + 1, recovery.Head, default).ListAsync();
+            return await recovery.ReplayAsync(saved + 1, recovery.HighestSequenceNr, default).ListAsync();
         }
     }
 

@@ -35,19 +35,19 @@ internal sealed class InvalidCommandProperties(Random random)
         var place = await IdLocation.FindAsync(Site.Connect().Journal, KeyName.Of(_history.Id), isUrgent: false, default);
         SendOutdated(place);
         SendMisdirected(place);
-        SendMaps(place.View.Map!, place.Part.Cluster);
+        SendMaps(place.Topology.Map!, place.Cluster.MapEntry);
         SendMalformed(place);
         await _history.StartAsync();
-        await place.Part.ChangeAsync(new BeginErasureStep(place.Id, RequiresOwnership: true), default);
-        Send(place.Part.Cluster, new DeleteEventsStep(place.Id, place.Record.CreatedAt, To: 0));
-        Send(place.Part.Cluster, new StoreIdRecordStep(_history.Id, place.Id, place.Record, IsImport: true));
+        await place.Cluster.ChangeAsync(new BeginErasureStep(place.Id, RequiresOwnership: true), default);
+        Send(place.Cluster.MapEntry, new DeleteEventsStep(place.Id, place.Record.CreatedAt, To: 0));
+        Send(place.Cluster.MapEntry, new StoreIdRecordStep(_history.Id, place.Id, place.Record, IsImport: true));
     });
 
     private void SendOutdated(IdLocation place)
     {
-        var (view, part, id, record) = place;
+        var (topology, cluster, id, record) = place;
         var otherIncarnation = record.CreatedAt + random.Pick(-1, 1);
-        var raftId = (long)Site[part.Name].ClusterId;
+        var raftId = (long)Site[cluster.Name].ClusterId;
         IJournalStep[] refused =
         [
             new DeleteEventsStep(id, otherIncarnation, random.NextInt64(record.Head + 1)),
@@ -57,12 +57,12 @@ internal sealed class InvalidCommandProperties(Random random)
             new DeleteEventsStep(KeyName.Of("unknown"), CreatedAt: 0, To: 0),
             new ReleaseDependenciesStep(id, otherIncarnation) { SnapshotUnneededAt = record.DeletedTo, EmptiedClusters = -1 },
             new StoreIdRecordStep(_history.Id, id, new(Head: 1, Writer: 1), IsImport: true),
-            new SettleSlicesStep(view.Version + random.Pick(-1, 1), raftId),
-            new SettleSlicesStep(view.Version, raftId + 1),
+            new SettleSlicesStep(topology.Version + random.Pick(-1, 1), raftId),
+            new SettleSlicesStep(topology.Version, raftId + 1),
         ];
-        foreach (var step in refused) Send(part.Cluster, step).Payload.Span[0].ShouldNotBe((byte)ChangeResult.Done);
-        Send(part.Cluster, new BeginErasureStep(KeyName.Of("unknown"), RequiresOwnership: false));
-        Send(part.Cluster, new ReleaseDependenciesStep(id, record.CreatedAt)
+        foreach (var step in refused) Send(cluster.MapEntry, step).Payload.Span[0].ShouldNotBe((byte)ChangeResult.Done);
+        Send(cluster.MapEntry, new BeginErasureStep(KeyName.Of("unknown"), RequiresOwnership: false));
+        Send(cluster.MapEntry, new ReleaseDependenciesStep(id, record.CreatedAt)
         {
             SnapshotUnneededAt = record.DeletedTo + random.Pick(-1, 1), HasNoEarlierEvents = record.Earlier?.Head > record.DeletedTo,
         });
@@ -70,10 +70,10 @@ internal sealed class InvalidCommandProperties(Random random)
 
     private void SendMisdirected(IdLocation place)
     {
-        var (view, part, id, record) = place;
-        var other = random.Pick(view.Parts.Remove(part)).Cluster;
-        Site.Restore("copy", Site[part.Name].SaveBackup());
-        var copy = part.Cluster with { Name = "copy" };
+        var (topology, client, id, record) = place;
+        var other = random.Pick(topology.Clusters.Remove(client)).MapEntry;
+        Site.Restore("copy", Site[client.Name].SaveBackup());
+        var copy = client.MapEntry with { Name = "copy" };
         IJournalStep[] forOwner =
         [
             new DeleteEventsStep(id, record.CreatedAt, record.Head) { RequiresOwnership = true }, new ReleaseDependenciesStep(
@@ -83,10 +83,10 @@ internal sealed class InvalidCommandProperties(Random random)
         foreach (var step in forOwner)
         {
             Send(other, step).Payload.Span[0].ShouldBe((byte)ChangeResult.OtherCluster);
-            Send(random.Pick(copy, part.Cluster with { Id = random.Pick(0, other.Id) }), step).IsSuccess.ShouldBeFalse();
+            Send(random.Pick(copy, client.MapEntry with { Id = random.Pick(0, other.Id) }), step).IsSuccess.ShouldBeFalse();
         }
 
-        var separate = view.Map!.WithClusters(view.Map.Clusters.Select(cluster => cluster with { Id = cluster.Id + 1 }));
+        var separate = topology.Map!.WithClusters(topology.Map.Clusters.Select(cluster => cluster with { Id = cluster.Id + 1 }));
         var forOther = new DetachRestoredClusterStep(other.Id, random.Pick(copy.Id, copy.Id + 1), separate);
         Send(copy, forOther).Payload.Span[0].ShouldBe((byte)ChangeResult.Outdated);
         Send(copy, new DetachRestoredClusterStep(copy.Id, copy.Id + 1, separate.SkipVersions(1)));
@@ -119,7 +119,7 @@ internal sealed class InvalidCommandProperties(Random random)
     /// <summary>Permissions are checked for the outer key prefix, so no other one may get through.</summary>
     private void SendMalformed(IdLocation place)
     {
-        var (view, part, id, record) = place;
+        var (topology, cluster, id, record) = place;
         var delete = new DeleteEventsStep(id, record.CreatedAt, record.Head);
         IJournalStep[] steps =
         [
@@ -131,13 +131,13 @@ internal sealed class InvalidCommandProperties(Random random)
             new ReleaseRetainedEventsStep(
                 id, ModifiedAt: 0, [.. Enumerable.Repeat(new IndexEntry(id, 1, 1, 0), ReleaseRetainedEventsStep.MaxRecords + 1)]),
         ];
-        foreach (var step in steps) Send(part.Cluster, step).IsSuccess.ShouldBeFalse();
+        foreach (var step in steps) Send(cluster.MapEntry, step).IsSuccess.ShouldBeFalse();
 
         var keys = random.OneIn(2) ? Keys : new(random.Pick("", "a/b", new string('p', 65)));
         (CommandKind Kind, PackedWriter Request)[] commands =
         [
             (CommandKind.ChangeJournal, new JournalChange(keys, ShareId: 0, new BeginErasureStep(id, RequiresOwnership: true)).Encode()),
-            (CommandKind.MapJournal, new MapChange(keys, MapStep.Join, part.Cluster.Id, view.Map!).Encode()),
+            (CommandKind.MapJournal, new MapChange(keys, MapStep.Join, cluster.MapEntry.Id, topology.Map!).Encode()),
             (CommandKind.NoteDelete, new DeleteMarker(keys, id, Cluster: 0, Revision: 0).Encode()),
             (CommandKind.TrimEvents, new RecordTrim(keys, id, 2, 1).Encode()),
             (CommandKind.DeleteEvents, new DeleteBatch(keys, id, []).Encode()),

@@ -74,9 +74,9 @@ internal sealed class JournalRestoreProperties(Random random)
 
     private async Task<bool> HasHoleAsync()
     {
-        var reader = new ChainReader(Site.Connect().Journal, isUrgent: false);
+        var reader = new MultiClusterEventReader(Site.Connect().Journal, isUrgent: false);
         var place = await reader.FindAsync(KeyName.Of(Id), default);
-        return (await reader.FindChainAsync(place, 1, place.Record.Head, default)).HasLoss;
+        return (await reader.FindPlacementAsync(place, 1, place.Record.Head, default)).HasLoss;
     }
 
     private async Task RestoreAsync(bool onlyAdded)
@@ -142,7 +142,8 @@ internal sealed class JournalRestoreProperties(Random random)
         await _history.SaveAsync();
         await leaving.DeleteEventsAsync(long.MaxValue);
         await leaving.DeleteSnapshotsAsync(long.MaxValue);
-        var left = await new SlicedQueries(Site.Connect().Journal, IsLive: false).ByPersistenceIdAsync(Id, 0, long.MaxValue).ListAsync();
+        var left = await new MultiClusterQueries(Site.Connect().Journal, IsLive: false).ByPersistenceIdAsync(
+            Id, 0, long.MaxValue).ListAsync();
         left.Select(found => ListActor.GetSerial(found.Event)).ShouldBe(_history.State[leaving.State.Length..]);
         var older = SnapshotCriteria.All with { MaxSequenceNr = leaving.State.Length };
         (await Site.Connect().Snapshots.LoadAsync(new(Id), older, default)).ShouldBeNull();
@@ -186,7 +187,8 @@ internal sealed class JournalRestoreProperties(Random random)
             await actor.SaveAsync(actor.State).ShouldFailAsync();
             var deleter = new IdDeleter(Site.Connect().Journal, Id, actor: null);
             await deleter.DeleteAsync(1, mayExceed: null, default).ShouldFailAsync();
-            var query = new SlicedQueries(Site.Connect().Journal, IsLive: false).ByPersistenceIdAsync(Id, 0, long.MaxValue).ListAsync();
+            var query = new MultiClusterQueries(Site.Connect().Journal, IsLive: false).ByPersistenceIdAsync(
+                Id, 0, long.MaxValue).ListAsync();
             if (await Record.ExceptionAsync(() => query) is not UnknownOffsetException) (await query).ShouldBeEmpty();
         }
 

@@ -30,16 +30,16 @@ internal sealed class LostSnapshotProperties(Random random)
         var saved = actor.State.Length;
         var id = KeyName.Of(_history.Id);
         var snapshots = Site.Connect().Snapshots;
-        var view = await snapshots.Router.RequireAllAsync(default);
-        var listed = (await snapshots.ListMetadataAsync(view, id, SnapshotCriteria.All, default))[0];
+        var topology = await snapshots.Router.RequireAllAsync(default);
+        var listed = (await snapshots.ListMetadataAsync(topology, id, SnapshotCriteria.All, default))[0];
         (await snapshots.ReadWholeAsync(id, listed, default)).ShouldNotBeNull();
 
         // An export must not take the snapshot of another incarnation for the one that it has listed.
         var key = Site.Keys[^1].Snapshot(id, saved);
-        var foreign = ListActor.ToSnapshot([]) with { Basis = new(saved, Writer: 1), Journal = Site.Keys[0].Prefix };
-        Site[listed.Part.Name].Put(key, foreign.Encode().Span);
+        var foreign = ListActor.ToSnapshot([]) with { LastEvent = new(saved, Writer: 1), Journal = Site.Keys[0].Prefix };
+        Site[listed.Cluster.Name].Put(key, foreign.Encode().Span);
         (await snapshots.ReadWholeAsync(id, listed, default)).ShouldBeNull();
-        Site[listed.Part.Name].Delete(new(key.Memory, default));
+        Site[listed.Cluster.Name].Delete(new(key.Memory, default));
         (await snapshots.ReadWholeAsync(id, listed, default)).ShouldBeNull();
 
         Func<Task>[] deletes = [() => actor.DeleteEventsAsync(saved), () => actor.DeleteSnapshotsAsync(saved - 1)];

@@ -22,7 +22,7 @@ internal sealed class PlantedId(FakeJournal site, Random random)
 
     private PersistenceKeys Keys => site.Keys[0];
 
-    public static int GetMark(string writer) => ListActor.ToEvent(1, 1, writer).Writer;
+    public static int GetMark(string writer) => ListActor.ToEvent(1, 1, writer).WriterHash;
 
     /// <summary>Both bounds are inclusive.</summary>
     public static int[] Between(int first, int last) => [.. Enumerable.Range(first, Math.Max(0, last - first + 1))];
@@ -96,6 +96,7 @@ internal sealed class PlantedId(FakeJournal site, Random random)
         HasRequestedSnapshot = true,
         Snapshot = number == 0
             ? null
-            : new(router, Cluster: 0, number, Timestamp: default, CreatedAt: 1, new(number, GetMark(writer))) { Journal = Keys.Prefix },
+            : new(
+                router, ClusterIndex: 0, number, Timestamp: default, CreatedAt: 1, new(number, GetMark(writer))) { Journal = Keys.Prefix },
     };
 }

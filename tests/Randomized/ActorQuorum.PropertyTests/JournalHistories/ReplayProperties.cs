@@ -61,8 +61,8 @@ internal sealed class ReplayProperties(Random random, FakeJournal site, JournalR
             (await recovery.ReplayAsync(saved + 1, to, default).ListAsync()).Select(ListActor.GetSerial).ShouldBe(wanted, description);
 
             // The next snapshot gets this mark. A wrong one makes it useless, and without one it fits any incarnation.
-            actor.FindBasis(Last + random.Next(2)).ShouldBe(new(Last, to == Last ? Mark : 0));
-            actor.FindBasis(Last - 1).SequenceNr.ShouldBe(Last - 1);
+            actor.FindLastEventUpTo(Last + random.Next(2)).ShouldBe(new(Last, to == Last ? Mark : 0));
+            actor.FindLastEventUpTo(Last - 1).SequenceNr.ShouldBe(Last - 1);
         }
     }
 

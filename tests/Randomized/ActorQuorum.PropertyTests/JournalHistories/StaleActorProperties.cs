@@ -43,7 +43,7 @@ internal sealed class StaleActorProperties(Random random, FakeJournal site, Plug
         _id.Append(Cluster, earlier, PlantedId.Between(1, Math.Min(head, _known)));
         _id.Append(Cluster, later, PlantedId.Between(_known + 1, head));
         if (!_hasMark && head > 0) _id.Change(Cluster, record => record with { Writer = 0 });
-        var reader = new ChainReader(process.Journal, isUrgent: false);
+        var reader = new MultiClusterEventReader(process.Journal, isUrgent: false);
         var place = await reader.FindAsync(_id.Name, default);
         var deletedTo = Math.Clamp(_known + random.Next(-1, 2), 0, head);
         _id.Delete(Cluster, deletedTo, _hasDeletedMark ? PlantedId.GetMark(deletedTo > _known ? later : earlier) : 0);

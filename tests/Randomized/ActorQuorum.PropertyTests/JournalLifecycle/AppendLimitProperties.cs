@@ -42,7 +42,7 @@ internal sealed class AppendLimitProperties(Random random)
         var found = await _site.Connect().QueryAsync();
         found.Select(next => ListActor.GetSerial(next.Event)).ShouldBe(_stored);
         for (var i = 1; i < found.Count; i++) found[i].Offset.ShouldBeGreaterThan(found[i - 1].Offset);
-        var ids = await new SlicedQueries(_site.Connect().Journal, IsLive: false).PersistenceIdsAsync().ListAsync();
+        var ids = await new MultiClusterQueries(_site.Connect().Journal, IsLive: false).PersistenceIdsAsync().ListAsync();
         ids.Order(StringComparer.Ordinal).ShouldBe(_stored.Select(serial => $"{serial}").Order(StringComparer.Ordinal));
     }
 

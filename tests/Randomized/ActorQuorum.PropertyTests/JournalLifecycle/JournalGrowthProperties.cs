@@ -117,8 +117,8 @@ internal sealed class JournalGrowthProperties(Random random)
     private async Task WaitForSettlementAsync(JournalRouter router, string name)
     {
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(25), Scheduler.Time);
-        await new RecordMover(router).KeepSettledAsync(stop.Token);
-        var moved = _ids.Count(id => router.Current!.GetOwner(KeyName.Of(id)).Name == name);
+        await new IdRecordMover(router).KeepCompletingMovesAsync(stop.Token);
+        var moved = _ids.Count(id => router.Topology!.GetOwner(KeyName.Of(id)).Name == name);
         _site[name].List(PersistenceKeys.WithPrefix(router.Keys.Key('h'))).Count().ShouldBe(moved);
     }
 

@@ -36,7 +36,7 @@ internal sealed class MapDiscoveryProperties(Random random)
         var named = PlantedMaps.Names.Where(name => name == "b" || !random.OneIn(3)).Select(CreateCluster).ToList();
         var stores = named.ToDictionary(next => next.Name, next => Open(next.Name, next.Name == late ? 2 : random.Pick(0.001, 0.1)));
         var start = Scheduler.Time.GetTimestamp();
-        var finding = new JournalRouter(new(stores), PlantedMaps.Keys) { AcceptsAnyMap = _takesAnyMap }.GetViewAsync(default).AsTask();
+        var finding = new JournalRouter(new(stores), PlantedMaps.Keys) { AcceptsAnyMap = _takesAnyMap }.GetTopologyAsync(default).AsTask();
         long? version = await FakeJournal.SucceedsAsync(finding) ? (await finding).Version : null;
         if (named.Exists(next => next.Name != late && HasMap(next)))
         {

@@ -44,7 +44,7 @@ internal sealed class MapWatchProperties(Random random)
             await VirtualTime.PassAsync(1);
             _requests.ShouldBeLessThanOrEqualTo(users.Count > 0 ? 12 * _site.Stopped.Count : 0);
             _watches.ShouldBe(users.Count > 0 ? stores.Count - _site.Stopped.Count : 0);
-            if (users.Count > 0) router.Current!.Version.ShouldBe(map.Version);
+            if (users.Count > 0) router.Topology!.Version.ShouldBe(map.Version);
         }
     }
 

@@ -82,7 +82,7 @@ internal static class EventEncodingProperties
         var own = ListActor.ToEvent(head, 0, "own");
         var rival = own with { WriterGuid = "rival" };
         var stored = random.Pick(own, rival, rival with { SequenceNr = head + 1 }, StoredEvent.CreateCorrupt(head, new()));
-        new EventFingerprint(head, own.Writer).Contradicts(stored).ShouldBe(stored == rival);
+        new EventFingerprint(head, own.WriterHash).Contradicts(stored).ShouldBe(stored == rival);
     }
 
     /// <summary>The causes of a rejected write have different remedies.</summary>

@@ -42,12 +42,12 @@ internal sealed class ExportProperties(Random random)
         foreach (var item in file)
         {
             var missing = await FindAsync(file.Where(other => !ReferenceEquals(other, item)));
-            (missing is null).ShouldBe(item is ExportedRecord { Deleted.SequenceNr: 0 }, $"found '{missing}' without {item}");
+            (missing is null).ShouldBe(item is ExportTrailer { Deleted.SequenceNr: 0 }, $"found '{missing}' without {item}");
         }
 
         (await FindAsync(file, () => --requests == 0 ? WriteAsync() : Task.CompletedTask)).ShouldBe("the newest changes");
-        var part = (await _site.Connect().Journal.RequireAllAsync(default)).Parts[0];
-        await part.ChangeAsync(new BeginErasureStep(KeyName.Of(_id), RequiresOwnership: true), default);
+        var cluster = (await _site.Connect().Journal.RequireAllAsync(default)).Clusters[0];
+        await cluster.ChangeAsync(new BeginErasureStep(KeyName.Of(_id), RequiresOwnership: true), default);
         (await FindAsync([])).ShouldBeNull("an interrupted erasure must be repeatable");
 
         Task<string?> FindAsync(IEnumerable<ExportItem> lines, Func<Task>? beforeRequest = null)
@@ -162,7 +162,7 @@ internal sealed class ExportProperties(Random random)
         var indexed = await _site.Connect().QueryAsync();
         file.OfType<ExportedEvent>().Select(next => next.Found.Offset).ShouldBe(indexed.Select(found => found.Offset));
         var deleted = _states[^1].Length - indexed.Count;
-        var record = file.OfType<ExportedRecord>().SingleOrDefault(next => next.PersistenceId == _id);
+        var record = file.OfType<ExportTrailer>().SingleOrDefault(next => next.PersistenceId == _id);
         (record?.Deleted.SequenceNr ?? 0, record?.NeedsSnapshot == true).ShouldBe((deleted, deleted > 0));
         RequirePastState(await CopyAsync(file));
     }

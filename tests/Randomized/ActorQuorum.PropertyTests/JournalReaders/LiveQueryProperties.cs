@@ -52,7 +52,7 @@ internal sealed class LiveQueryProperties(Random random)
         _journal.Requests.ShouldBe(requests, "idle readers send nothing");
 
         var current = new Reader(() => _journal.Events.Select(next => (next.Id, "")).Distinct());
-        await current.ReadAsync(new SlicedQueries(_journal.Connect(), IsLive: false).PersistenceIdsAsync(), id => (id, ""));
+        await current.ReadAsync(new MultiClusterQueries(_journal.Connect(), IsLive: false).PersistenceIdsAsync(), id => (id, ""));
         current.Seen.ShouldBe(current.Expect(), ignoreOrder: true);
     }
 
@@ -75,7 +75,7 @@ internal sealed class LiveQueryProperties(Random random)
         await PassAsync(random.NextDouble() / 20);
         random.Pick(_journal.Clusters).Cut(true);
         await writing;
-        var current = new SlicedQueries(_journal.Connect(), IsLive: false).PersistenceIdsAsync();
+        var current = new MultiClusterQueries(_journal.Connect(), IsLive: false).PersistenceIdsAsync();
         (await WaitForErrorAsync(new Reader(() => []).ReadAsync(current, id => (id, "")))).ShouldBe(QuorumError.NoLeader);
         await PassAsync(1);
         var requests = _journal.Requests;
@@ -146,7 +146,10 @@ internal sealed class LiveQueryProperties(Random random)
     private void Start(string? id)
     {
         var slices = random.OneIn(2) ? SliceRange.All : SliceRange.ForWorker(random.Next(4), 4);
-        var queries = new SlicedQueries(random.Pick(Shared, _journal.Connect(), _journal.ConnectToAll()), IsLive: true) { Slices = slices };
+        var queries = new MultiClusterQueries(random.Pick(Shared, _journal.Connect(), _journal.ConnectToAll()), IsLive: true)
+        {
+            Slices = slices,
+        };
         var own = _journal.Events.Where(next => id is null ? slices.Contains(SliceRange.GetSlice(next.Id)) : next.Id == id);
         var tag = random.Pick(null, "t");
         var from = random.Next(4);

@@ -72,7 +72,7 @@ internal sealed class ModelJournal
         var now = Scheduler.UtcNow.Ticks;
         var writer = $"w{_losses}";
         write.Add([.. events.Select(next => new StoredEvent(next.Number, now, writer, next.Name, [next.Tag], new(4, "", [1])))], 0);
-        await new SlicedWriter(_writer).WriteAsync(write);
+        await new MultiClusterWriter(_writer).WriteAsync(write);
         _heads[id] = events[^1].Number;
         Events.AddRange(events);
         return events;
@@ -104,8 +104,8 @@ internal sealed class ModelJournal
     /// <summary>Lets the readers see a record, and restores a backup from before it. They are cut off afterwards.</summary>
     public async Task<List<ModelEvent>> LoseAsync(string id)
     {
-        var view = await _writer.RequireAllAsync(default);
-        var owner = view.Parts.IndexOf(view.GetOwner(KeyName.Of(id)));
+        var topology = await _writer.RequireAllAsync(default);
+        var owner = topology.Clusters.IndexOf(topology.GetOwner(KeyName.Of(id)));
         var backup = Clusters[owner].Node.SaveBackup()(++_restores);
 
         // The fixture's clock stands still, but a real restore takes time, so that its offsets follow the lost ones.
@@ -119,7 +119,7 @@ internal sealed class ModelJournal
         _heads = heads;
         _losses++;
         Events.RemoveAll(lost.Contains);
-        if (view.Map is not null)
+        if (topology.Map is not null)
             await new JournalGrowth(new(_writer.Connections, _keys) { AcceptsAnyMap = true }).AcceptAsync(s_names[owner], null, default);
         return lost;
     }

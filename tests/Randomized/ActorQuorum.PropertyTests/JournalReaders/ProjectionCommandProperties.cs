@@ -45,7 +45,7 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
         await _fleet.LeaveAllAsync();
     }
 
-    private Task ContinueAsync() => _fleet.Admin.OrderAsync(Name, null, default);
+    private Task ContinueAsync() => _fleet.Admin.RequestResumeAsync(Name, null, default);
 
     private async Task CheckImportAsync(string tag, bool stops)
     {
@@ -64,13 +64,13 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
         var end = await _fleet.Admin.FindEndAsync(default);
         JournalPosition[] foreign =
             [end.With(3, 0), end with { PassedMoves = 9 }, end.For(new(0, 9)), end.With(random.Next(end.Offsets.Length), long.MaxValue)];
-        (await WaitForErrorAsync(_fleet.Admin.OrderAsync(Name, random.Pick(foreign), default))).ShouldBe(QuorumError.Refused);
+        (await WaitForErrorAsync(_fleet.Admin.RequestResumeAsync(Name, random.Pick(foreign), default))).ShouldBe(QuorumError.Refused);
         await random.Pick<Func<Task>>(ContinueAsync, _fleet.RebuildAsync, JumpAsync)();
 
         Task JumpAsync()
         {
             _fleet.Expected.RemoveAll(waiting.Contains);
-            return _fleet.Admin.OrderAsync(Name, end, default);
+            return _fleet.Admin.RequestResumeAsync(Name, end, default);
         }
     }
 
@@ -272,7 +272,7 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
         await CheckImportAsync("t", stops: !removes);
         if (random.OneIn(2)) await _fleet.Admin.StopAsync(Name, default);
         await PassAsync(2);
-        (await _fleet.Admin.ReadAsync(Name, default)).ShouldAllBe(stored => (stored.Slot.MaxKeptBytes == 0) == removes);
+        (await _fleet.Admin.ReadAsync(Name, default)).ShouldAllBe(stored => (stored.Subscription.MaxKeptBytes == 0) == removes);
         await DecideAsync(removes ? "was removed" : "after an import");
     }
 }

@@ -44,14 +44,14 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
 
     public async Task JoinAsync(JournalRouter? router = null)
     {
-        var plan = new ProjectionPlan(Name, router ?? journal.Connect(), store, Tag, HandleAsync)
+        var projection = new ProjectionSettings(Name, router ?? journal.Connect(), store, Tag, HandleAsync)
         {
             BatchSize = BatchSize, MaxLag = TimeSpan.FromSeconds(MaxLagSeconds), MaxBackoff = TimeSpan.FromSeconds(1),
             ContinuesAfterRestore = ContinuesAfterRestore, Failed = Log.Add, Version = Version, AcceptsDeletedEvents = true,
             HandleErasureAsync = _ => Task.CompletedTask,
         };
         var workers = random.Next(1, 5);
-        var process = new ProjectionProcess(plan, workers, TimeSpan.FromSeconds(10));
+        var process = new ProjectionProcess(projection, workers, TimeSpan.FromSeconds(10));
         var stop = new CancellationTokenSource();
         Members.Add(new(process, workers, stop, process.RunAsync(stop.Token, default)));
         process.Status.Problem.ShouldNotBeNull();
@@ -83,7 +83,7 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
         foreach (var entry in await ReadViewAsync()) await store.DeleteAsync(entry.Key);
         Expected.Clear();
         Expected.AddRange(journal.Events.Where(next => next.Matches(Tag)));
-        await Admin.OrderAsync(Name, JournalPosition.Start, default, query);
+        await Admin.RequestResumeAsync(Name, JournalPosition.Start, default, query);
     }
 
     public async Task CheckViewAsync(params IEnumerable<ModelEvent> missing)
@@ -107,7 +107,7 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
         await CheckViewAsync();
         var report = await Admin.DescribeAsync(Name, default);
         report.Next.ShouldBeNull();
-        report.Clusters.ShouldAllBe(stored => stored.MayBeWorking && stored.Problem.Length == 0 && stored.Slot.Tag == Tag);
+        report.Clusters.ShouldAllBe(stored => stored.MayBeWorking && stored.Problem.Length == 0 && stored.Subscription.Tag == Tag);
 
         var revision = await store.PutAsync("mark", "");
         var requests = journal.Requests;

@@ -67,8 +67,8 @@ internal sealed class ProjectionRebalanceProperties(Random random, QuorumStore s
     {
         _journal.Cut(true);
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(random.NextDouble()), Scheduler.Time);
-        var plan = new ProjectionPlan(Name, _journal.Connect(), store, Tag: null, _ => Task.CompletedTask);
-        await new ProjectionProcess(plan, workers: 1, TimeSpan.FromSeconds(10)).RunAsync(stop.Token, default);
+        var projection = new ProjectionSettings(Name, _journal.Connect(), store, Tag: null, _ => Task.CompletedTask);
+        await new ProjectionProcess(projection, workers: 1, TimeSpan.FromSeconds(10)).RunAsync(stop.Token, default);
         _journal.Requests.ShouldBeLessThan(10);
     }
 

@@ -30,14 +30,14 @@ internal sealed class ProjectionStatusProperties(Random random)
     private Task _held = Task.CompletedTask;
     private ProjectionRegistration _given = null!;
 
-    private ProjectionPlan Plan => field ??= new("p", _site.Connect(() => _held).Journal, _site.Open("first"), "t", null!)
+    private ProjectionSettings Plan => field ??= new("p", _site.Connect(() => _held).Journal, _site.Open("first"), "t", null!)
     {
         Failed = _log.Add,
     };
 
     private ProjectionStatus Status => field ??= new(Plan, new(Plan, () => { }), "own");
 
-    private JournalPart Part => Plan.Journal.Current!.Parts[0];
+    private JournalClusterClient Part => Plan.Journal.Topology!.Clusters[0];
 
     [PropertyTest("projection-status", seeds: 1)]
     public static void The_status_names_exactly_the_problems_of_a_projection(ulong seed) =>
@@ -56,11 +56,12 @@ internal sealed class ProjectionStatusProperties(Random random)
 
         _given = await ChangeAsync(stored => stored with
         {
-            Halt = random.OneIn(3) ? random.Pick(Enum.GetValues<Halt>()) : Halt.None, IsIdle = random.OneIn(2),
-            Order = 7, OrderedIn = random.Pick(0, 0, 0, Own, Former), Target = JournalPosition.Start, Skipped = [3],
+            StopReason = random.OneIn(3) ? random.Pick(Enum.GetValues<StopReason>()) : StopReason.None, IsIdle = random.OneIn(2),
+            ResumeRequestId = 7, ResumeRaftClusterId = random.Pick(0, 0, 0, Own, Former), ResumeFrom = JournalPosition.Start, Skipped = [3],
             AcceptedLosses = random.Pick(0, 0, -1), HasQuery = random.OneIn(2),
-            OffsetsIn = random.Pick(0, Own, _source, Oldest, Foreign), Defects = (Defects)random.Pick(0, 0, 0, 1, 2, 4, 7),
-            Slot = new(random.Pick("t", "t", "t", "u", null), random.Pick(0, 999, 999), ProjectionSlot.At(random.Pick(0, 5))),
+            OffsetsRaftClusterId = random.Pick(0, Own, _source, Oldest, Foreign),
+            Defects = (ReadModelDefects)random.Pick(0, 0, 0, 1, 2, 4, 7),
+            Subscription = new(random.Pick("t", "t", "t", "u", null), random.Pick(0, 999, 999), ProjectionSlot.At(random.Pick(0, 5))),
         });
         await random.Pick<Func<Task>>(JudgeAsync, JudgeAsync, ReportAsync, OrderAsync, ImportAsync)();
     }
@@ -75,14 +76,14 @@ internal sealed class ProjectionStatusProperties(Random random)
 
     private async Task PollAsync(bool reports)
     {
-        var folder = await ProjectionFolder.ReadAsync(Plan.Store, Folder, default);
-        Status.OnRead(folder, clusters: 1);
-        var registrar = Status.Registrars[0];
+        var coordination = await ProjectionCoordination.ReadAsync(Plan.Store, Folder, default);
+        Status.OnRead(coordination, clusterCount: 1);
+        var poller = Status.Pollers[0];
         _held = PassAsync(0.001);
-        registrar.Poll(folder, reports, default);
-        var round = registrar.CurrentPoll;
-        registrar.Poll(folder, reports, default);
-        (registrar.CurrentPoll == round).ShouldBeTrue("one round runs at a time");
+        poller.Poll(coordination, reports, default);
+        var round = poller.CurrentPoll;
+        poller.Poll(coordination, reports, default);
+        (poller.CurrentPoll == round).ShouldBeTrue("one round runs at a time");
         await round;
     }
 
@@ -91,20 +92,21 @@ internal sealed class ProjectionStatusProperties(Random random)
         var before = _site.Revisions;
         await PollAsync(reports: false);
         _site.Revisions.ShouldBe(before);
-        var isRestored = _given.HasOrder ? _given.OrderedIn != Own : _source != Own;
-        var isHalted = _given.Halt != Halt.None || isRestored;
-        var hasOtherQuery = _given.HasQuery && _given.Slot.Tag != Plan.Tag;
-        var isLogged = isHalted || hasOtherQuery || _given.HasGap || _given.Defects != Defects.None || _given.OffsetsIn == Foreign;
+        var isRestored = _given.HasResumeRequest ? _given.ResumeRaftClusterId != Own : _source != Own;
+        var isHalted = _given.StopReason != StopReason.None || isRestored;
+        var hasOtherQuery = _given.HasQuery && _given.Subscription.Tag != Plan.Tag;
+        var isLogged = isHalted || hasOtherQuery || _given.HasGap || _given.Defects != ReadModelDefects.None
+            || _given.OffsetsRaftClusterId == Foreign;
         Names("does no work").ShouldBe(hasOtherQuery);
-        Status.MayWork.ShouldBe(!isHalted && !hasOtherQuery && !_given.HasOrder);
-        (Status.Problem is not null).ShouldBe(isLogged || _given.HasOrder);
-        Names("AcceptsDeletedEvents").ShouldBe(_given.Defects.HasFlag(Defects.LacksDeletedEvents));
-        Names("another store").ShouldBe(_given.OffsetsIn == Foreign);
+        Status.MayWork.ShouldBe(!isHalted && !hasOtherQuery && !_given.HasResumeRequest);
+        (Status.Problem is not null).ShouldBe(isLogged || _given.HasResumeRequest);
+        Names("AcceptsDeletedEvents").ShouldBe(_given.Defects.HasFlag(ReadModelDefects.LacksDeletedEvents));
+        Names("another store").ShouldBe(_given.OffsetsRaftClusterId == Foreign);
         Names("lacks deleted events").ShouldBe(_given.HasGap);
-        Names("new position").ShouldBe(_given.HasOrder);
-        Names("query has changed").ShouldBe(_given.Defects.HasFlag(Defects.ChangedQuery));
-        Names("erased before").ShouldBe(_given.Defects.HasFlag(Defects.MissedErasedEvents));
-        Names("Another journal").ShouldBe(_source == 0 && !_given.HasOrder);
+        Names("new position").ShouldBe(_given.HasResumeRequest);
+        Names("query has changed").ShouldBe(_given.Defects.HasFlag(ReadModelDefects.ChangedQuery));
+        Names("erased before").ShouldBe(_given.Defects.HasFlag(ReadModelDefects.MissedErasedEvents));
+        Names("Another journal").ShouldBe(_source == 0 && !_given.HasResumeRequest);
         Names("projections p --key-prefix j").ShouldBe(isLogged);
         (Status.OwnProblem?.NeedsDecision == true).ShouldBe(isHalted || hasOtherQuery);
 
@@ -127,30 +129,32 @@ internal sealed class ProjectionStatusProperties(Random random)
         await Plan.Store.PutAsync($"{Folder}running/own", "\n");
         if (!isIdle) await Plan.Store.PutAsync($"{Folder}processes/old", "1");
         var before = _site.Revisions;
-        var isOther = _given.OffsetsIn == Foreign || (_given.HasQuery && _given.Slot.Tag != Plan.Tag);
+        var isOther = _given.OffsetsRaftClusterId == Foreign || (_given.HasQuery && _given.Subscription.Tag != Plan.Tag);
         await PollAsync(reports: random.OneIn(2) && isOther);
         _site.Revisions.ShouldBe(before, "only the reporter of the registered store and query writes");
         if (isOther) return;
 
         await PollAsync(reports: true);
         var stored = await ReadAsync();
-        var isCarriedOut = _given.OrderedIn == Own && isIdle;
-        var isReported = !_given.HasOrder && _given.Halt != Halt.Removed;
-        Status.Registrars[0].Latest!.OrderedIn.ShouldBe(isCarriedOut ? 0 : _given.OrderedIn);
-        stored.OffsetsIn.ShouldBe(isCarriedOut || (isReported && _source == Own) ? Own : _given.OffsetsIn);
-        stored.Slot.MaxKeptBytes.ShouldBe(isCarriedOut || isReported ? Plan.MaxKeptBytes : _given.Slot.MaxKeptBytes);
-        (stored.HasQuery, stored.Slot.Tag).ShouldBe(isCarriedOut || isReported ? (true, Plan.Tag) : (_given.HasQuery, _given.Slot.Tag));
-        if (!_given.HasOrder) stored.IsIdle.ShouldBe(isIdle);
+        var isCarriedOut = _given.ResumeRaftClusterId == Own && isIdle;
+        var isReported = !_given.HasResumeRequest && _given.StopReason != StopReason.Removed;
+        Status.Pollers[0].Latest!.ResumeRaftClusterId.ShouldBe(isCarriedOut ? 0 : _given.ResumeRaftClusterId);
+        stored.OffsetsRaftClusterId.ShouldBe(isCarriedOut || (isReported && _source == Own) ? Own : _given.OffsetsRaftClusterId);
+        stored.Subscription.MaxKeptBytes.ShouldBe(isCarriedOut || isReported ? Plan.MaxKeptBytes : _given.Subscription.MaxKeptBytes);
+        (stored.HasQuery, stored.Subscription.Tag).ShouldBe(
+            isCarriedOut || isReported ? (true, Plan.Tag) : (_given.HasQuery, _given.Subscription.Tag));
+        if (!_given.HasResumeRequest) stored.IsIdle.ShouldBe(isIdle);
     }
 
     private async Task OrderAsync()
     {
         var admin = new ProjectionAdmin(Plan.Journal);
         var target = random.Pick(null, null, JournalPosition.Start, await admin.FindEndAsync(default));
-        await admin.OrderAsync("p", target, default);
+        await admin.RequestResumeAsync("p", target, default);
         var stored = await ReadAsync();
-        stored.HasGap.ShouldBe(_given.HasGap && target is null && _given.Halt != Halt.None);
-        (stored.Slot.Tag, stored.Slot.MaxKeptBytes).ShouldBe((_given.Slot.Tag, _given.Slot.MaxKeptBytes > 0 ? 999L : 64L << 20));
+        stored.HasGap.ShouldBe(_given.HasGap && target is null && _given.StopReason != StopReason.None);
+        (stored.Subscription.Tag, stored.Subscription.MaxKeptBytes).ShouldBe(
+            (_given.Subscription.Tag, _given.Subscription.MaxKeptBytes > 0 ? 999L : 64L << 20));
         stored.Skipped.Count.ShouldBe(ReferenceEquals(target, JournalPosition.Start) ? 0 : 1);
     }
 
@@ -164,25 +168,27 @@ internal sealed class ProjectionStatusProperties(Random random)
         var known = Math.Min(random.Pick(0, 0, 1), file.Count);
         await _site.Connect().ImportAsync(file[..known], ProjectionsOnImport.Deliver);
         await ChangeAsync(_ => _given);
-        if (first > 1 && file.Count == 0) file.Add(new ExportedRecord("a", new(1, Writer: 0), NeedsSnapshot: false, Checksum: 0));
+        if (first > 1 && file.Count == 0) file.Add(new ExportTrailer("a", new(1, Writer: 0), NeedsSnapshot: false, Checksum: 0));
         var choice = random.Pick(Enum.GetValues<ProjectionsOnImport>());
-        var isRegistered = _given.Slot.MaxKeptBytes > 0;
-        var hasRead = (await ProjectionProgress.ReadAsync(Plan.Journal, _given, default)).Slot.Positions[0].Offset > 0;
-        var isConcerned = isRegistered && hasRead && events.Skip(known).Any(next => next.Tags[0] == (_given.Slot.Tag ?? next.Tags[0]));
+        var isRegistered = _given.Subscription.MaxKeptBytes > 0;
+        var hasRead = (await ProjectionProgress.ReadAsync(Plan.Journal, _given, default)).Subscription.Positions[0].Offset > 0;
+        var isConcerned = isRegistered && hasRead && events.Skip(known).Any(
+            next => next.Tags[0] == (_given.Subscription.Tag ?? next.Tags[0]));
         var isRejected = isConcerned && choice == ProjectionsOnImport.Reject;
         await _site.Connect().ImportAsync(file, choice).ShouldSucceedIfAsync(!isRejected);
         var stored = await ReadAsync();
-        var stops = isConcerned && choice == ProjectionsOnImport.Stop && _given.Halt != Halt.Removed;
+        var stops = isConcerned && choice == ProjectionsOnImport.Stop && _given.StopReason != StopReason.Removed;
         var lacksEvents = isRegistered && !isRejected && first > 1 && known == 0;
-        (stored.Halt, stored.Defects)
-            .ShouldBe((stops ? Halt.AfterImport : _given.Halt, _given.Defects | (lacksEvents ? Defects.LacksDeletedEvents : 0)));
+        (stored.StopReason, stored.Defects)
+            .ShouldBe((stops ? StopReason.AfterImport : _given.StopReason,
+                _given.Defects | (lacksEvents ? ReadModelDefects.LacksDeletedEvents : 0)));
     }
 
     /// <summary>Only a cluster that rejects the first registration gets a pause of ten seconds.</summary>
     private async Task RefuseAsync()
     {
         var exists = random.OneIn(3);
-        if (exists) await ChangeAsync(stored => stored with { Order = 7 });
+        if (exists) await ChangeAsync(stored => stored with { ResumeRequestId = 7 });
         var error = random.Pick(QuorumError.Refused, QuorumError.NoLeader);
         _site.OnCommand = (_, _) => throw new QuorumException(error, "no");
         await PollAsync(reports: true);
@@ -192,6 +198,6 @@ internal sealed class ProjectionStatusProperties(Random random)
         await PassAsync(seconds);
         await PollAsync(reports: true);
         var pauses = !exists && error == QuorumError.Refused && seconds < 10;
-        (Status.Registrars[0].Problem is null, Status.Registrars[0].Latest!.Exists).ShouldBe((!pauses, !pauses));
+        (Status.Pollers[0].Problem is null, Status.Pollers[0].Latest!.Exists).ShouldBe((!pauses, !pauses));
     }
 }

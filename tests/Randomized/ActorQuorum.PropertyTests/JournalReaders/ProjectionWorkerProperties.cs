@@ -21,7 +21,7 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
     private Func<Task> _onBatch = () => Task.CompletedTask;
     private Task _running = Task.CompletedTask;
 
-    private ProjectionPlan Plan => field ??= new("p", _journal.Connect(), _offsets.Open("first"), Tag: null, HandleAsync)
+    private ProjectionSettings Plan => field ??= new("p", _journal.Connect(), _offsets.Open("first"), Tag: null, HandleAsync)
     {
         BatchSize = 1, Failed = _log.Add, ContinuesAfterRestore = random.OneIn(2), MaxBackoff = TimeSpan.FromSeconds(2),
         HandleErasureAsync = async call => _handled.Add($"erased {call.Events[0].PersistenceId}"),
@@ -56,7 +56,7 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
     }
 
     private Task ChangeAsync(Func<ProjectionRegistration, ProjectionRegistration> change) =>
-        ProjectionRegistration.ChangeAsync(Plan.Journal.Current!.Parts[0], "p", change, stop);
+        ProjectionRegistration.ChangeAsync(Plan.Journal.Topology!.Clusters[0], "p", change, stop);
 
     private void RequireHandled(IEnumerable<ModelEvent> events) => _handled.ShouldBe(events.Select(next => next.Name));
 
@@ -64,12 +64,13 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
     {
         var worker = await StartAsync(0.2);
         (worker.KnowsLag, worker.Lag, worker.IsCatchingUp).ShouldBe((true, TimeSpan.Zero, false));
-        await ChangeAsync(stored => random.Pick(stored with { Halt = Halt.AfterImport }, stored with { OrderedIn = stored.RaftId }));
+        await ChangeAsync(stored => random.Pick(
+            stored with { StopReason = StopReason.AfterImport }, stored with { ResumeRaftClusterId = stored.RaftClusterId }));
         await _journal.WriteAsync();
         await WaitAsync(0.5);
         RequireHandled([]);
         worker.Lag.TotalSeconds.ShouldBeInRange(0.3, 0.6);
-        await ChangeAsync(stored => stored with { Halt = Halt.None, OrderedIn = 0 });
+        await ChangeAsync(stored => stored with { StopReason = StopReason.None, ResumeRaftClusterId = 0 });
         await WaitAsync(2);
         RequireHandled(_journal.Events);
         _log.ShouldBeEmpty();
@@ -104,7 +105,7 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
     /// <summary>An ID is erased and used again while the worker has its deleted events in memory.</summary>
     private async Task EraseAsync()
     {
-        await ChangeAsync(stored => stored with { Slot = stored.Slot with { MaxKeptBytes = 1 << 20 } });
+        await ChangeAsync(stored => stored with { Subscription = stored.Subscription with { MaxKeptBytes = 1 << 20 } });
         List<ModelEvent> erased = [.. await _journal.WriteAsync("a"), .. await _journal.WriteAsync("a")];
         await _journal.DeleteToAsync(erased[^1]);
         var batch = WaitAsync(1);

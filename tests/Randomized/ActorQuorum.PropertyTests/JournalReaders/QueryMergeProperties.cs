@@ -27,22 +27,23 @@ internal static class QueryMergeProperties
             await site.GrowAsync();
         }
 
-        var view = await site.Connect().Journal.RequireAllAsync(default);
+        var topology = await site.Connect().Journal.RequireAllAsync(default);
         for (var workers = 1; workers < 7; workers++)
         {
             var start = JournalPosition.Start.For(SliceRange.ForWorker(random.Next(workers), workers));
-            var end = await ReadAsync(random, view, start, mayWait: hasData);
-            await ReadAsync(random, view, end, mayWait: false);
+            var end = await ReadAsync(random, topology, start, mayWait: hasData);
+            await ReadAsync(random, topology, end, mayWait: false);
         }
     });
 
-    private static async Task<JournalPosition> ReadAsync(Random random, JournalView view, JournalPosition start, bool mayWait)
+    private static async Task<JournalPosition> ReadAsync(Random random, JournalTopology topology, JournalPosition start, bool mayWait)
     {
-        var chains = Enumerable.Range(0, SliceRange.Count).Where(start.Slices.Contains).Select(slice => view.Map!.GetChain(slice).ToList())
+        var chains = Enumerable.Range(0, SliceRange.Count).Where(start.Slices.Contains).Select(
+            slice => topology.Map!.GetChain(slice).ToList())
             .DistinctBy(chain => string.Join(' ', chain)).ToList();
         var clusters = chains.SelectMany(chain => chain).ToHashSet();
         List<int> finished = [];
-        await using var merge = new IndexMerge(view, start, AnswerAsync, default) { ReportsCatchingUp = true };
+        await using var merge = new IndexMerge(topology, start, AnswerAsync, default) { ReportsCatchingUp = true };
         var reports = 0;
         while (await merge.NextAsync() is { } page)
         {
@@ -56,9 +57,9 @@ internal static class QueryMergeProperties
         return merge.Position;
 
         async IAsyncEnumerable<IEnumerable<FoundEvent>> AnswerAsync(
-            JournalPart part, long offset, [EnumeratorCancellation] CancellationToken stop)
+            JournalClusterClient client, long offset, [EnumeratorCancellation] CancellationToken stop)
         {
-            var cluster = view.Parts.IndexOf(part);
+            var cluster = topology.Clusters.IndexOf(client);
             if (mayWait) chains.SelectMany(chain => chain.SkipWhile(next => next != cluster).Skip(1)).ShouldBeSubsetOf(finished);
             else finished.ShouldBeEmpty();
             await PassAsync(random.Next(1, 20) / 1000.0, stop);

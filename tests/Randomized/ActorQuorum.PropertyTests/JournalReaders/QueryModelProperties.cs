@@ -61,7 +61,7 @@ internal sealed class QueryModelProperties(Random random)
         foreach (var cluster in _site.Clusters.Values) cluster.Now = _now;
     }
 
-    private SlicedQueries Open() => new((random.OneIn(2) ? random.Pick(_idle) : _site.ConnectToAll()).Journal, IsLive: false);
+    private MultiClusterQueries Open() => new((random.OneIn(2) ? random.Pick(_idle) : _site.ConnectToAll()).Journal, IsLive: false);
 
     /// <summary>Earlier releases write with transactions, which only a journal on one cluster takes.</summary>
     private async Task WriteAsync(string id, bool isOld = false)
@@ -97,9 +97,9 @@ internal sealed class QueryModelProperties(Random random)
     {
         (await Open().PersistenceIdsAsync().ListAsync()).ShouldBe(_heads.Keys, ignoreOrder: true);
         var id = random.Pick(_ids);
-        (await new SlicedBrowser(Open().Router).SummarizeAsync(id)).Highest.ShouldBe(_heads.GetValueOrDefault(id));
+        (await new MultiClusterBrowser(Open().Router).SummarizeAsync(id)).Highest.ShouldBe(_heads.GetValueOrDefault(id));
         var sizeBytes = _site.List("e").Sum(entry => entry.Key.Length + entry.Value.Length);
-        (await new SlicedBrowser(Open().Router).MeasureAsync('e', default)).ShouldBe((_events.Count, sizeBytes));
+        (await new MultiClusterBrowser(Open().Router).MeasureAsync('e', default)).ShouldBe((_events.Count, sizeBytes));
         await _site.Open("first").PutAsync((byte[])[.. CompactionWatermark.JournalRoot, .. random.OneIn(2) ? "a"u8 : "no name/e"u8], "");
         List<string> journals = [];
         await foreach (var prefix in JournalBrowser.ListJournalsAsync(new(_site.Open("first")))) journals.Add(prefix);

@@ -25,7 +25,7 @@ internal sealed class RegistrarProperties(Random random)
 
     private ProjectionAdmin Admin => new(_site.Connect().Journal);
 
-    private ProjectionPlan Plan =>
+    private ProjectionSettings Plan =>
         field ??= new(Name, _site.Connect().Journal, Store, Tag: null, _ => Task.CompletedTask)
         {
             MaxKeptBytes = 1, AcceptsDeletedEvents = true,
@@ -42,11 +42,11 @@ internal sealed class RegistrarProperties(Random random)
     /// <summary>A projection counts as running exactly while it has a replica. A new projection after a restore gets a warning.</summary>
     private async Task RestoreAsync()
     {
-        new Registrar(Plan, cluster: 0).Age.ShouldBe(TimeSpan.MaxValue);
+        new RegistrationPoller(Plan, clusterIndex: 0).Age.ShouldBe(TimeSpan.MaxValue);
         if (random.OneIn(2)) await Store.PutAsync($"{Folder}source", random.Pick("other 1 0", "other x 0", "corrupt"));
         await PollAsync();
         await WriteAsync();
-        var path = (await OpenAsync()).Path;
+        var path = (await OpenAsync()).Prefix;
         var hasReplica = random.OneIn(2);
         if (hasReplica) await Store.PutAsync($"{path}processes/own", "1");
         await (await OpenAsync()).TryClaimAsync(new("own", [], ""), lease: 0, default);
@@ -54,24 +54,24 @@ internal sealed class RegistrarProperties(Random random)
         _site.Restore("first", _site["first"].SaveBackup());
         await PollAsync();
         await CheckAsync(awaitsDecision: true);
-        await Admin.OrderAsync(Name, null, default);
+        await Admin.RequestResumeAsync(Name, null, default);
         await CheckAsync(awaitsDecision: false);
         await PollAsync();
 
         // An order also repairs a deleted source.
         await Store.DeleteAsync($"{path}source");
         await CheckAsync(awaitsDecision: true, isFound: path != Folder);
-        await Admin.OrderAsync(Name, JournalPosition.Start, default);
-        var registrar = new Registrar(Plan, cluster: 0);
-        registrar.Poll(await ProjectionFolder.ReadAsync(Store, path, default), isReporter: true, default);
-        await registrar.CurrentPoll;
-        registrar.Latest!.HasOrder.ShouldBeFalse();
+        await Admin.RequestResumeAsync(Name, JournalPosition.Start, default);
+        var poller = new RegistrationPoller(Plan, clusterIndex: 0);
+        poller.Poll(await ProjectionCoordination.ReadAsync(Store, path, default), isReporter: true, default);
+        await poller.CurrentPoll;
+        poller.Latest!.HasResumeRequest.ShouldBeFalse();
         await CheckAsync(awaitsDecision: false);
 
         await WriteAsync();
         List<ProjectionProblem> log = [];
         var added = Plan with { Name = "added", ContinuesAfterRestore = random.OneIn(2), Failed = random.OneIn(3) ? null : log.Add };
-        await ProjectionFolder.OpenAsync(added, default);
+        await ProjectionCoordination.OpenAsync(added, default);
         log.Count.ShouldBe(added is { ContinuesAfterRestore: false, Failed: not null } ? 1 : 0);
 
         async Task CheckAsync(bool awaitsDecision, bool isFound = true)
@@ -91,18 +91,18 @@ internal sealed class RegistrarProperties(Random random)
         JournalPosition[] ends = [await WriteAsync(), await WriteAsync(), await WriteAsync()];
         var (isSameCluster, isMissing, stored) = (random.OneIn(2), random.OneIn(2), random.Next(ends.Length));
         if (isMissing) await new IdDeleter(Plan.Journal, _id, actor: null).DeleteAsync(random.Next(2, 4), mayExceed: null, default);
-        await Admin.OrderAsync(Name, null, default);
-        var plan = Plan with { Store = isSameCluster ? Store : _site.Open("offsets"), ContinuesAfterRestore = random.OneIn(2) };
-        await plan.Store.PutAsync($"{Folder}offsets/0000", $"{ends[stored]}");
-        var folder = await ProjectionFolder.ReadAsync(plan.Store, Folder, default);
-        var guard = new RollbackGuard(plan);
+        await Admin.RequestResumeAsync(Name, null, default);
+        var projection = Plan with { Store = isSameCluster ? Store : _site.Open("offsets"), ContinuesAfterRestore = random.OneIn(2) };
+        await projection.Store.PutAsync($"{Folder}offsets/0000", $"{ends[stored]}");
+        var coordination = await ProjectionCoordination.ReadAsync(projection.Store, Folder, default);
+        var guard = new RollbackGuard(projection);
         await guard.HandleAsync(new(SliceRange.All, [new(ends[1].GetOffset(0), _id, ListActor.ToEvent(2, 0, "writer"))], new(), default));
 
-        await guard.ResolveAsync(folder, default);
+        await guard.ResolveAsync(coordination, default);
 
         var isLost = stored == 0 || (isMissing && !(isSameCluster && stored == 1));
-        var scenario = $"{new { isSameCluster, isMissing, stored, plan.ContinuesAfterRestore }}";
-        ((await folder.ReadAgainAsync(default)).Source?.RaftId == OffsetSource.RolledBack).ShouldBe(isLost, scenario);
+        var scenario = $"{new { isSameCluster, isMissing, stored, projection.ContinuesAfterRestore }}";
+        ((await coordination.ReadAgainAsync(default)).OffsetSource?.RaftClusterId == OffsetSource.RolledBack).ShouldBe(isLost, scenario);
     }
 
     private async Task RunAsync()
@@ -120,7 +120,7 @@ internal sealed class RegistrarProperties(Random random)
         for (var step = 0; step < 3; step++)
         {
             await random.Pick<Func<Task>>(OrderAsync, OrderAsync, LoseAsync, StopAsync, ImportAsync, RestoreOrderAsync, JoinAsync)();
-            await Admin.OrderAsync(Name, JournalPosition.Start, default);
+            await Admin.RequestResumeAsync(Name, JournalPosition.Start, default);
             (await PollAsync()).MayWork.ShouldBeTrue();
             (await ReadPositionAsync()).ShouldBe($"{JournalPosition.Start}");
         }
@@ -138,7 +138,7 @@ internal sealed class RegistrarProperties(Random random)
         await new JournalGrowth(_site.Connect().Journal) { FirstEndpoints = "first" }.AddAsync(name, name, clusterToDrain: null, default);
     }
 
-    private Task<ProjectionFolder> OpenAsync() => ProjectionFolder.OpenAsync(Plan, default);
+    private Task<ProjectionCoordination> OpenAsync() => ProjectionCoordination.OpenAsync(Plan, default);
 
     private async Task<string> ReadPositionAsync() => string.Join(' ', (await OpenAsync()).ReadPositions());
 
@@ -147,11 +147,11 @@ internal sealed class RegistrarProperties(Random random)
         await Plan.Journal.RequireAllAsync(default);
         var status = new ProjectionStatus(Plan, new(Plan, () => { }), "own");
         status.OnRead(await OpenAsync(), _site.Clusters.Count);
-        foreach (var registrar in random.Few(2, () => random.Pick(status.Registrars)).Concat(status.Registrars))
+        foreach (var poller in random.Few(2, () => random.Pick(status.Pollers)).Concat(status.Pollers))
         {
-            registrar.Poll(await OpenAsync(), reports, default);
-            await registrar.CurrentPoll;
-            registrar.Problem.ShouldBeNull();
+            poller.Poll(await OpenAsync(), reports, default);
+            await poller.CurrentPoll;
+            poller.Problem.ShouldBeNull();
             if (afterStep is not null) await afterStep();
         }
 
@@ -176,14 +176,14 @@ internal sealed class RegistrarProperties(Random random)
         var before = await ReadPositionAsync();
         var target = await WriteAsync();
         var tool = new ProjectionAdmin(_site.Connect(_site.Interrupt(48)).Journal);
-        await FakeJournal.SucceedsAsync(tool.OrderAsync(Name, target, default));
-        if (!(await Admin.ReadAsync(Name, default)).All(stored => stored.HasOrder)) await PollAsync();
-        await Admin.OrderAsync(Name, target, default);
+        await FakeJournal.SucceedsAsync(tool.RequestResumeAsync(Name, target, default));
+        if (!(await Admin.ReadAsync(Name, default)).All(stored => stored.HasResumeRequest)) await PollAsync();
+        await Admin.RequestResumeAsync(Name, target, default);
 
         // A worker begins after a registrar has read the folder.
         var outdated = await OpenAsync();
         (await outdated.TryClaimAsync(new("other", [SliceRange.All], ""), lease: 0, default)).ShouldBeTrue();
-        var late = new Registrar(Plan, cluster: 0);
+        var late = new RegistrationPoller(Plan, clusterIndex: 0);
         late.Poll(outdated, isReporter: true, default);
         await late.CurrentPoll;
         (await PollAsync()).MayWork.ShouldBeFalse();
@@ -211,7 +211,7 @@ internal sealed class RegistrarProperties(Random random)
         if (stops) await Admin.StopAsync(Name, default);
         (await HasGapAsync()).ShouldBeTrue();
         var target = random.Pick(end, null);
-        await Admin.OrderAsync(Name, target, default);
+        await Admin.RequestResumeAsync(Name, target, default);
         (await HasGapAsync()).ShouldBe(stops && target is null);
 
         async Task<bool> HasGapAsync() => (await PollAsync()).Problem!.Text.Contains("MaxKeptBytes", StringComparison.Ordinal);
@@ -224,7 +224,7 @@ internal sealed class RegistrarProperties(Random random)
         await new ProjectionAdmin(_site.Connect(_site.Overtake(GrowAsync, within: 16)).Journal).StopAsync(Name, default);
         if (random.OneIn(2)) await Admin.StopAsync(Name, default);
         (await Admin.ReadAsync(Name, default))
-            .ShouldAllBe(stored => stored.Halt == Halt.ByOperator && !stored.IsIdle && !stored.MayBeWorking);
+            .ShouldAllBe(stored => stored.StopReason == StopReason.ByOperator && !stored.IsIdle && !stored.MayBeWorking);
         (await PollAsync()).MayWork.ShouldBeFalse();
         await Admin.StopAsync(Name, default);
         (await Admin.ReadAsync(Name, default)).ShouldAllBe(stored => stored.IsIdle);
@@ -233,7 +233,7 @@ internal sealed class RegistrarProperties(Random random)
     /// <summary>An import into a journal that the projection has read does what the operator has said, and only once.</summary>
     private async Task ImportAsync()
     {
-        await Admin.OrderAsync(Name, await WriteAsync(), default);
+        await Admin.RequestResumeAsync(Name, await WriteAsync(), default);
         await PollAsync();
         List<ExportItem> file = [new ExportedEvent(new(0, $"new-{random.Next()}", ListActor.ToEvent(1, 0, "other")))];
         var choice = random.Pick(ProjectionsOnImport.Stop, ProjectionsOnImport.Deliver);
@@ -248,10 +248,10 @@ internal sealed class RegistrarProperties(Random random)
     private async Task RestoreOrderAsync()
     {
         var before = await ReadPositionAsync();
-        await Admin.OrderAsync(Name, await WriteAsync(), default);
+        await Admin.RequestResumeAsync(Name, await WriteAsync(), default);
         await _site.RestoreAndAcceptAsync("first", _site["first"].SaveBackup());
         (await PollAsync()).Problem!.NeedsDecision.ShouldBeTrue();
-        await Admin.OrderAsync(Name, null, default);
+        await Admin.RequestResumeAsync(Name, null, default);
         (await PollAsync()).MayWork.ShouldBeTrue();
         (await ReadPositionAsync()).ShouldBe(before);
     }
@@ -267,8 +267,8 @@ internal sealed class RegistrarProperties(Random random)
         }
 
         (await PollAsync()).Problem.ShouldNotBeNull();
-        var folder = await OpenAsync();
-        if (!folder.IsClaimCurrent(other, lease: 0)) await folder.TryClaimAsync(other, lease: 0, default);
+        var coordination = await OpenAsync();
+        if (!coordination.IsClaimCurrent(other, lease: 0)) await coordination.TryClaimAsync(other, lease: 0, default);
         ((await PollAsync()).Problem is null).ShouldBe(other.Slices[0] == SliceRange.All && other.Problem.Length == 0);
         (await OpenAsync()).IsClaimCurrent(other, lease: 1).ShouldBeFalse();
         foreach (var key in new[] { "processes/own", "processes/other", "running/own", "running/other" })

@@ -65,7 +65,7 @@ internal static class WrongEndpointProperties
 
         journal.OnRequest = _ => throw new QuorumException(QuorumError.NoLeader, "down");
         var early = journal.Start("b");
-        (await WaitForErrorAsync(early.Router.GetViewAsync(default).AsTask())).ShouldBe(QuorumError.NoLeader);
+        (await WaitForErrorAsync(early.Router.GetTopologyAsync(default).AsTask())).ShouldBe(QuorumError.NoLeader);
         journal[wrong] = right;
         journal.OnRequest = _ => { };
         await PassAsync(2);

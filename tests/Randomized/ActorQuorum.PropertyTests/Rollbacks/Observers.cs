@@ -28,7 +28,7 @@ internal sealed class Observers
 
         Task Project(ProgramContext program)
         {
-            var plan = new ProjectionPlan(Projection, OpenJournal(program), program.Store, Tag: null, call =>
+            var projection = new ProjectionSettings(Projection, OpenJournal(program), program.Store, Tag: null, call =>
             {
                 ReadModel.UnionWith(call.Events.Select(found => found.Event.Timestamp));
                 return Task.CompletedTask;
@@ -38,7 +38,7 @@ internal sealed class Observers
                 MaxBackoff = TimeSpan.FromSeconds(1),
                 Failed = problem => HasProjectionStopped |= problem.NeedsDecision,
             };
-            return new ProjectionProcess(plan, workers: 1, TimeSpan.FromSeconds(10)).RunAsync(default, default);
+            return new ProjectionProcess(projection, workers: 1, TimeSpan.FromSeconds(10)).RunAsync(default, default);
         }
     }
 

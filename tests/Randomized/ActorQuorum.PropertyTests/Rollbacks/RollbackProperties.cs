@@ -220,7 +220,8 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
             Array.ForEach(_observers.Replicas, cluster.Restart);
             cluster.RunFor(TimeSpan.FromSeconds(13));
             Check(!_observers.ReadModel.Contains(_lastValue), "StopsSurviveRestarts", $"the read model has the new value {_lastValue}");
-            cluster.Run(program => new ProjectionAdmin(Observers.OpenJournal(program)).OrderAsync(Observers.Projection, null, default));
+            cluster.Run(
+                program => new ProjectionAdmin(Observers.OpenJournal(program)).RequestResumeAsync(Observers.Projection, null, default));
         }
 
         cluster.RunUntil(() => _observers.ReadModel.Contains(_lastValue), "the projection handles the new event");

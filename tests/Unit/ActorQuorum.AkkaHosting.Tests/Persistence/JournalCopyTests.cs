@@ -48,16 +48,17 @@ public sealed class JournalCopyTests(SharedNode shared)
         await using var plugins = new PluginSystem(shared.Store, settings: NoteSerializer.Settings, more: _second.ToConfig());
         await FillAsync(plugins);
         var target = PluginConnections.Of(plugins.System).GetRouter(_second.KeyPrefix!);
-        var part = (await target.RequireAllAsync(default)).Parts[0];
-        await ProjectionRegistration.ChangeAsync(part, "p", stored => stored with { Slot = new("t", 999, ProjectionSlot.At(1)) }, default);
+        var cluster = (await target.RequireAllAsync(default)).Clusters[0];
+        await ProjectionRegistration.ChangeAsync(
+            cluster, "p", stored => stored with { Subscription = new("t", 999, ProjectionSlot.At(1)) }, default);
 
         (await Should.ThrowAsync<QuorumException>(JournalCopy.RunAsync(plugins.System, ToSecond))).Message.ShouldContain("set Projections");
         var options = new JournalCopyOptions { From = s_quorum, To = ToSecond.To, Projections = choice };
         (await JournalCopy.RunAsync(plugins.System, options)).CopiedEvents.ShouldBe(4);
 
-        var projection = await ProjectionRegistration.ReadAsync(part, "p", default);
-        projection.Halt.ShouldBe(choice == ProjectionsOnImport.Stop ? Halt.AfterImport : Halt.None);
-        projection.Defects.ShouldBe(Defects.LacksDeletedEvents);
+        var projection = await ProjectionRegistration.ReadAsync(cluster, "p", default);
+        projection.StopReason.ShouldBe(choice == ProjectionsOnImport.Stop ? StopReason.AfterImport : StopReason.None);
+        projection.Defects.ShouldBe(ReadModelDefects.LacksDeletedEvents);
         (await JournalCopy.RunAsync(plugins.System, ToSecond)).CopiedEvents.ShouldBe(0, "a copy that adds nothing needs no choice");
     }
 

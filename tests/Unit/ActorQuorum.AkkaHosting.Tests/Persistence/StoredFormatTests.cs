@@ -55,13 +55,13 @@ public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared
     [Fact]
     public void A_record_and_the_basis_of_a_snapshot_have_the_documented_bytes()
     {
-        var writer = new StoredEvent(2, 0, "w", "", [], default).Writer;
+        var writer = new StoredEvent(2, 0, "w", "", [], default).WriterHash;
         var record = new IdRecord(Head: 9, writer)
         {
             DeletedTo = 2, DeletedWriter = 1, NeedsSnapshot = true, ImportedTo = 4, SnapshotClusters = 5, Earlier = new(0, 3, 6, 7),
         };
         var bytes = Parse("01 0000000000000009 f20c3f36  02 00000001 01 04 05  01 03 00000006 07");
-        var manifest = new SnapshotManifest(new(300, DateTimeKind.Utc), new(4, "", [])) { Basis = new(2, writer), Journal = "j" };
+        var manifest = new SnapshotManifest(new(300, DateTimeKind.Utc), new(4, "", [])) { LastEvent = new(2, writer), Journal = "j" };
 
         record.Encode().ShouldBe(bytes);
         IdRecord.Decode([], bytes, createdAt: 0).ShouldBe(record);

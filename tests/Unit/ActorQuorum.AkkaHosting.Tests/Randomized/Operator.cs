@@ -83,7 +83,7 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
         return items;
     }
 
-    public SlicedSnapshots Open(QuorumStore store)
+    public MultiClusterSnapshots Open(QuorumStore store)
     {
         var links = new ClusterConnections(new Dictionary<string, QuorumStore> { [JournalMap.FirstClusterName] = store }, _ => store);
         var router = new JournalRouter(links, new(application.Name));
@@ -127,6 +127,6 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
             foreach (var (id, state) in filled) application.View.Rows[id] = (state.Length, state);
         }
 
-        await admin.OrderAsync(name, application.Deletes ? await admin.FindEndAsync(default) : JournalPosition.Start, default);
+        await admin.RequestResumeAsync(name, application.Deletes ? await admin.FindEndAsync(default) : JournalPosition.Start, default);
     });
 }

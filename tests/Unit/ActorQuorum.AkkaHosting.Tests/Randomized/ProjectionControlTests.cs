@@ -80,7 +80,7 @@ public sealed class ProjectionControlTests : ProjectionFixture
         Write(Record("a", 1, count: 1));
         var end = Cluster.Run(program => Admin(program).FindEndAsync(default));
         if (isOld) Cluster.Run(program => program.Store.PutAsync("akka-projections/view/offsets/0000", $"0-1023:0:{end.Offsets[0]}"));
-        else Operate(admin => admin.OrderAsync(Name, end, default));
+        else Operate(admin => admin.RequestResumeAsync(Name, end, default));
         Write(Record("a", 2, count: 1));
         if (!isOld) Delete(to: 2);
 
@@ -103,7 +103,7 @@ public sealed class ProjectionControlTests : ProjectionFixture
         (Count('e'), Count('k')).ShouldBe((0, 1));
 
         if (step == "erase") Cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
-        else Operate(admin => step == "remove" ? admin.RemoveAsync(Name, default) : admin.OrderAsync(Name, null, default));
+        else Operate(admin => step == "remove" ? admin.RemoveAsync(Name, default) : admin.RequestResumeAsync(Name, null, default));
 
         (Count('k'), Count('g'), Read("seen")).ShouldBe((0, step == "erase" ? 1 : 0, seen));
         ShouldBe(step == "continue" ? HealthStatus.Healthy : HealthStatus.Unhealthy);
@@ -119,9 +119,9 @@ public sealed class ProjectionControlTests : ProjectionFixture
         Cluster.RunFor(TimeSpan.FromSeconds(3));
         ShouldBe(HealthStatus.Unhealthy, "operator has stopped.*lacks deleted events");
 
-        Operate(admin => admin.OrderAsync(Name, null, default));
+        Operate(admin => admin.RequestResumeAsync(Name, null, default));
         ShouldBe(HealthStatus.Unhealthy, "lacks deleted events");
-        Operate(admin => admin.OrderAsync(Name, null, default));
+        Operate(admin => admin.RequestResumeAsync(Name, null, default));
         ShouldBe(HealthStatus.Healthy);
     });
 
@@ -203,7 +203,7 @@ public sealed class ProjectionControlTests : ProjectionFixture
             DeleteAll();
             (Read("seen") ?? "").ShouldBe(view);
             view += added;
-            Operate(admin => admin.OrderAsync(Name, null, default));
+            Operate(admin => admin.RequestResumeAsync(Name, null, default));
         }
 
         void Rebuild()
@@ -212,7 +212,7 @@ public sealed class ProjectionControlTests : ProjectionFixture
             Cluster.Run(program => Admin(program).HasDeletedEventsAsync(default)).ShouldBe(stored.Count < last);
             Cluster.Run(program => program.Store.DeleteAsync("seen"));
             view = string.Concat(stored);
-            Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+            Operate(admin => admin.RequestResumeAsync(Name, JournalPosition.Start, default));
         }
 
         void Skip()
@@ -230,7 +230,7 @@ public sealed class ProjectionControlTests : ProjectionFixture
         {
             Halt(removes: random.Next(2) == 0);
             Add(2);
-            Operate(async admin => await admin.OrderAsync(Name, await admin.FindEndAsync(default), default));
+            Operate(async admin => await admin.RequestResumeAsync(Name, await admin.FindEndAsync(default), default));
         }
 
         void Lose()
@@ -238,9 +238,9 @@ public sealed class ProjectionControlTests : ProjectionFixture
             Halt();
             Add(600);
             DeleteAll();
-            Operate(admin => admin.OrderAsync(Name, null, default));
+            Operate(admin => admin.RequestResumeAsync(Name, null, default));
             ShouldBe(HealthStatus.Unhealthy, "lacks deleted events");
-            Operate(admin => admin.OrderAsync(Name, null, default));
+            Operate(admin => admin.RequestResumeAsync(Name, null, default));
         }
     });
 }

@@ -48,7 +48,8 @@ public sealed class ProjectionDatabaseTests : ProjectionFixture, IDisposable
     [Fact]
     public void A_former_worker_cannot_commit() => Run(() => Cluster.Run(async program =>
     {
-        var plan = new ProjectionPlan(Name, Route(program), program.Store, Tag: null, _ => Task.CompletedTask) { Database = _view.Source };
+        var projection = new ProjectionSettings(
+            Name, Route(program), program.Store, Tag: null, _ => Task.CompletedTask) { Database = _view.Source };
         var former = await ClaimAsync(SliceRange.All);
         await ClaimAsync(new(100, 200));
 
@@ -57,7 +58,7 @@ public sealed class ProjectionDatabaseTests : ProjectionFixture, IDisposable
         _view["a"].ShouldBe("");
 
         async Task<DatabaseOffsets> ClaimAsync(SliceRange slices) => await DatabaseOffsets.ClaimAsync(
-            plan, "p/", await WorkerOffsets.ClaimAsync(program.Store, "p/", slices, default), isAccepted: false, default);
+            projection, "p/", await WorkerOffsets.ClaimAsync(program.Store, "p/", slices, default), isAccepted: false, default);
 
         static async Task<bool> WriteAsync(Stores.StoreTransaction writes, System.Data.Common.DbTransaction? transaction)
         {
@@ -228,7 +229,7 @@ public sealed class ProjectionDatabaseTests : ProjectionFixture, IDisposable
         Wait(8);
 
         ShouldBe(HealthStatus.Degraded, problem);
-        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+        Operate(admin => admin.RequestResumeAsync(Name, JournalPosition.Start, default));
         ShouldBe(HealthStatus.Degraded, problem);
         _view.Execute($"drop table {OffsetTable.Name}");
         Wait(5);
@@ -280,6 +281,6 @@ public sealed class ProjectionDatabaseTests : ProjectionFixture, IDisposable
     {
         Operate(admin => admin.StopAsync(Name, default));
         if (decision == "rebuild") _view.Execute("delete from states");
-        Operate(admin => admin.OrderAsync(Name, decision == "rebuild" ? JournalPosition.Start : null, default));
+        Operate(admin => admin.RequestResumeAsync(Name, decision == "rebuild" ? JournalPosition.Start : null, default));
     }
 }

@@ -78,7 +78,7 @@ internal sealed class ProjectionEpisodes(SimulatedCluster cluster, Application s
         var removes = cluster.Random.Next(2) == 0;
         Operate(admin => removes ? admin.RemoveAsync(Audit, default) : admin.StopAsync(Audit, default));
         shop.Handled.Clear();
-        Operate(admin => admin.OrderAsync(Audit, JournalPosition.Start, default));
+        Operate(admin => admin.RequestResumeAsync(Audit, JournalPosition.Start, default));
         RequireHandled(id);
     }
 
@@ -113,7 +113,7 @@ internal sealed class ProjectionEpisodes(SimulatedCluster cluster, Application s
         erased.OvertakenProjections.Contains(Audit).ShouldBe(isStopped, $"only a stopped projection misses the events: {erased.Remains}");
 
         // The first order ends the stop, and the second accepts the missed events.
-        for (var order = 0; isStopped && order < 2; order++) Operate(admin => admin.OrderAsync(Audit, null, default));
+        for (var order = 0; isStopped && order < 2; order++) Operate(admin => admin.RequestResumeAsync(Audit, null, default));
         cluster.RunUntil(() => shop.Table[id] == "" && !shop.Handled.Contains((Audit, id)), "the callbacks have removed the ID", 15);
     }
 

@@ -63,7 +63,7 @@ public sealed class ProjectionErasureTests : ProjectionFixture
     public void A_full_journal_with_a_projection_does_not_prevent_an_erasure(bool isRepair) => Run(
         seed => new(1, seed, node => node with { Log = node.Log with { DiskQuotaBytes = 1_000_000 } }), () =>
         {
-            Operate(admin => admin.OrderAsync(Name, null, default));
+            Operate(admin => admin.RequestResumeAsync(Name, null, default));
             Write(Record("a", 1, count: 1, size: 710_000));
             Should.Throw<QuorumException>(() => Write(Record("b", 1, count: 1))).Error.ShouldBe(QuorumError.NoSpace);
 
@@ -87,7 +87,7 @@ public sealed class ProjectionErasureTests : ProjectionFixture
             };
             var erasing = eraser.EraseAsync(waitsForFiles: false, default);
             await Task.Delay(TimeSpan.FromSeconds(5), program.Time);
-            await new SlicedWriter(Route(program)).WriteAsync(Record("a", 2, count: 1));
+            await new MultiClusterWriter(Route(program)).WriteAsync(Record("a", 2, count: 1));
             hasWritten = true;
             await Should.ThrowAsync<InvalidDataException>(erasing);
         });
@@ -102,7 +102,7 @@ public sealed class ProjectionErasureTests : ProjectionFixture
 
         Cluster.Run(program => Should.ThrowAsync<QuorumException>(new IdEraser(Route(program), "a")
         {
-            RequireExportedAsync = () => new SlicedWriter(Route(program)).WriteAsync(Record("a", 2, count: 1)),
+            RequireExportedAsync = () => new MultiClusterWriter(Route(program)).WriteAsync(Record("a", 2, count: 1)),
         }.EraseAsync(waitsForFiles: false, default))).Message.ShouldContain("stored more events");
 
         Write(Record("a", 3, count: 1));
@@ -140,7 +140,7 @@ public sealed class ProjectionErasureTests : ProjectionFixture
         });
         Cluster.RunFor(TimeSpan.FromSeconds(10));
 
-        Cluster.Run(program => ReadAsync(Admin(program))).Defects.ShouldBe(Defects.MissedErasedEvents);
+        Cluster.Run(program => ReadAsync(Admin(program))).Defects.ShouldBe(ReadModelDefects.MissedErasedEvents);
     });
 
     [Fact]

@@ -156,7 +156,7 @@ public abstract class ProjectionFixture
     }
 
     private protected void Write(params RecordWrite[] records) =>
-        Cluster.Run(program => Task.WhenAll(records.Select(new SlicedWriter(Route(program)).WriteAsync)));
+        Cluster.Run(program => Task.WhenAll(records.Select(new MultiClusterWriter(Route(program)).WriteAsync)));
 
     private protected void Delete(int to) =>
         Cluster.Run(program => new IdDeleter(Route(program), "a", null).DeleteAsync(to, null, default));

@@ -34,7 +34,7 @@ public sealed class ProjectionIntentTests : ProjectionFixture
 
         ShouldBe(status, status == HealthStatus.Healthy ? "" : "copied data directories");
         Read("seen").ShouldBe(status == HealthStatus.Healthy ? "12" : "1");
-        Operate(admin => admin.OrderAsync(Name, null, default));
+        Operate(admin => admin.RequestResumeAsync(Name, null, default));
         Read("seen").ShouldBe("12");
         ShouldBe(HealthStatus.Healthy);
     });
@@ -56,7 +56,7 @@ public sealed class ProjectionIntentTests : ProjectionFixture
         Write(Record("a", 2, count: 1));
 
         var error = Xunit.Record.Exception(() =>
-            Cluster.Run(program => Operator.ListAsync(new SlicedQueries(Route(program), IsLive: false).ByTagAsync(null, stored))));
+            Cluster.Run(program => Operator.ListAsync(new MultiClusterQueries(Route(program), IsLive: false).ByTagAsync(null, stored))));
 
         (error?.GetType()).ShouldBe(isLost ? typeof(UnknownOffsetException) : null);
 
@@ -83,11 +83,11 @@ public sealed class ProjectionIntentTests : ProjectionFixture
         Write(Record(id, 1, count: 2));
         Cluster.Run(program => new IdDeleter(Route(program), id, null).DeleteAsync(1, null, default));
 
-        if (isRebuild) Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+        if (isRebuild) Operate(admin => admin.RequestResumeAsync(Name, JournalPosition.Start, default));
         else Start(AppendAsync, set: (options, _) => options.AcceptsDeletedEvents = accepts);
 
         ShouldBe(isDegraded ? HealthStatus.Unhealthy : HealthStatus.Healthy, isDegraded ? "AcceptsDeletedEvents" : "");
-        Operate(admin => admin.OrderAsync(Name, null, default));
+        Operate(admin => admin.RequestResumeAsync(Name, null, default));
         ShouldBe(HealthStatus.Healthy);
     });
 
@@ -100,14 +100,14 @@ public sealed class ProjectionIntentTests : ProjectionFixture
         Start(AppendAsync, tag: "red");
         if (before != "nothing") Operate(admin => before[0] == 's' ? admin.StopAsync(Name, default) : admin.RemoveAsync(Name, default));
         StopHost();
-        if (before != "nothing") Operate(admin => admin.OrderAsync(Name, null, default));
+        if (before != "nothing") Operate(admin => admin.RequestResumeAsync(Name, null, default));
         Write(Record("a", 1, count: 1));
 
         Start(AppendAsync);
 
         Batches.ShouldBeEmpty();
         ShouldBe(HealthStatus.Unhealthy, "does no work.*--all-events");
-        Operate(admin => admin.OrderAsync(Name, null, default, new QueryChoice(Tag: null)));
+        Operate(admin => admin.RequestResumeAsync(Name, null, default, new QueryChoice(Tag: null)));
         Read("seen").ShouldBe("1");
         ShouldBe(HealthStatus.Healthy);
     });
@@ -136,8 +136,8 @@ public sealed class ProjectionIntentTests : ProjectionFixture
         Operate(admin => admin.StopAsync(Name, default));
         Write(Record("a", 3, count: 1));
 
-        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
-        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+        Operate(admin => admin.RequestResumeAsync(Name, JournalPosition.Start, default));
+        Operate(admin => admin.RequestResumeAsync(Name, JournalPosition.Start, default));
 
         calls.ShouldBe(["12 False", "12 True", "3 False", "123 True"]);
     });

@@ -42,7 +42,7 @@ public sealed class ProjectionNoticeTests : ProjectionFixture
         Write(Record("a", 1, count: 1));
         Wait(3);
         ShouldBe(HealthStatus.Degraded, "the erasure of 'a'");
-        Cluster.Run(program => Admin(program).DescribeAsync(Name, default)).Next!.Value.IsNotice.ShouldBeTrue();
+        Cluster.Run(program => Admin(program).DescribeAsync(Name, default)).Next!.Value.IsErasureNotice.ShouldBeTrue();
         fails = false;
         Wait(3);
 

@@ -70,11 +70,11 @@ public sealed class ProjectionSlipTests : ProjectionFixture
             options.AcceptsDeletedEvents = true;
         });
         ShouldBe(HealthStatus.Degraded, "another store");
-        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+        Operate(admin => admin.RequestResumeAsync(Name, JournalPosition.Start, default));
         (Read("seen"), Count('k')).ShouldBe(("12", 1));
 
         Operate(admin => admin.RemoveAsync(Name, default));
-        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+        Operate(admin => admin.RequestResumeAsync(Name, JournalPosition.Start, default));
         ShouldBe(HealthStatus.Healthy);
     });
 
@@ -86,7 +86,7 @@ public sealed class ProjectionSlipTests : ProjectionFixture
         seed => new(1, seed, node => node with { Log = node.Log with { DiskQuotaBytes = 1_000_000 } }), () =>
         {
             var names = Enumerable.Range(0, projections).Select(next => $"p{next}").ToList();
-            names.ForEach(name => Operate(admin => admin.OrderAsync(name, JournalPosition.Start, default)));
+            names.ForEach(name => Operate(admin => admin.RequestResumeAsync(name, JournalPosition.Start, default)));
             for (var id = 0; id < ids; id++) Write(Record($"id{id}", 1, count: 1, size: 23_200));
 
             (DeleteAll() is null).ShouldBe(projections == 1);
@@ -143,7 +143,7 @@ public sealed class ProjectionSlipTests : ProjectionFixture
         if (isInBackup && !continues)
         {
             ShouldBe(HealthStatus.Unhealthy, "restore");
-            Operate(admin => admin.OrderAsync(Name, null, default));
+            Operate(admin => admin.RequestResumeAsync(Name, null, default));
         }
 
         ShouldBe(HealthStatus.Healthy);
@@ -153,11 +153,11 @@ public sealed class ProjectionSlipTests : ProjectionFixture
     private int CountWarningsOfNew(string name, bool continues) => Cluster.Run(async program =>
     {
         var warnings = 0;
-        var plan = new ProjectionPlan(name, Route(program), program.Store, null, _ => Task.CompletedTask)
+        var projection = new ProjectionSettings(name, Route(program), program.Store, null, _ => Task.CompletedTask)
         {
             ContinuesAfterRestore = continues, Failed = _ => warnings++,
         };
-        await ProjectionFolder.OpenAsync(plan, default);
+        await ProjectionCoordination.OpenAsync(projection, default);
         return warnings;
     });
 }

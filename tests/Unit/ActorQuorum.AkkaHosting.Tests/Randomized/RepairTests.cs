@@ -16,7 +16,7 @@ public sealed class RepairTests : ProjectionFixture
     {
         var random = new Random(seed);
         var router = Route(program);
-        var snapshots = new SlicedSnapshots(router, 1024, _ => router);
+        var snapshots = new MultiClusterSnapshots(router, 1024, _ => router);
         var head = 0;
         var deletedTo = 0;
         for (var step = 1; step <= 40; step++)
@@ -46,7 +46,7 @@ public sealed class RepairTests : ProjectionFixture
                     break;
             }
 
-            await new SlicedWriter(router).WriteAsync(Record("a", ++head, count: 1, ticks: step));
+            await new MultiClusterWriter(router).WriteAsync(Record("a", ++head, count: 1, ticks: step));
             return $"event {head}";
         }
     }));
@@ -55,7 +55,7 @@ public sealed class RepairTests : ProjectionFixture
     public void An_import_does_not_replace_the_newer_state_of_an_id_without_events() => Run(() => Cluster.Run(async program =>
     {
         var router = Route(program);
-        var snapshots = new SlicedSnapshots(router, 1024, _ => router);
+        var snapshots = new MultiClusterSnapshots(router, 1024, _ => router);
         await SaveAsync(snapshots, sequenceNr: 0, ticks: 2);
         var import = new JournalImport(router, snapshots, () => [new ExportedSnapshot("a", 0, CreateSnapshot(ticks: 1))]);
 
@@ -68,8 +68,8 @@ public sealed class RepairTests : ProjectionFixture
     public void An_import_keeps_a_newer_snapshot_of_the_same_events() => Run(() => Cluster.Run(async program =>
     {
         var router = Route(program);
-        var snapshots = new SlicedSnapshots(router, 1024, _ => router);
-        await new SlicedWriter(router).WriteAsync(Record("a", 1, count: 1, ticks: 1));
+        var snapshots = new MultiClusterSnapshots(router, 1024, _ => router);
+        await new MultiClusterWriter(router).WriteAsync(Record("a", 1, count: 1, ticks: 1));
         await SaveAsync(snapshots, sequenceNr: 1, ticks: 2);
         List<ExportItem> file = [];
         await foreach (var item in new JournalExport(router, snapshots).ReadIdAsync("a", default)) file.Add(item);
@@ -85,10 +85,10 @@ public sealed class RepairTests : ProjectionFixture
 
     private static SnapshotManifest CreateSnapshot(long ticks) => new(new DateTime(ticks, DateTimeKind.Utc), new(4, "", [1]));
 
-    private static async Task SaveAsync(SlicedSnapshots snapshots, long sequenceNr, long ticks)
+    private static async Task SaveAsync(MultiClusterSnapshots snapshots, long sequenceNr, long ticks)
     {
         var id = KeyName.Of("a");
-        var reader = new ChainReader(snapshots.Router, isUrgent: false);
+        var reader = new MultiClusterEventReader(snapshots.Router, isUrgent: false);
         var saver = new SnapshotSaver(snapshots);
         await saver.SaveAsync(id, sequenceNr, CreateSnapshot(ticks), null, () => reader.FindAsync(id, default), default);
     }

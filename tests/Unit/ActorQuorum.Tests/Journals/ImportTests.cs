@@ -31,12 +31,12 @@ public sealed class ImportTests : VirtualTimeTests
         var events = CreateFile(deletedTo: 2);
         (await Journal.Connect().ImportAsync(events)).IncompleteIds.Count.ShouldBe(1);
         EventFingerprint? basis = writer switch { null => null, "" => new(sequenceNr, Writer: 0), _ => ToMark(sequenceNr, writer) };
-        var snapshot = new ExportedSnapshot(Id, sequenceNr, ToSnapshot(sequenceNr).Whole with { Basis = basis });
+        var snapshot = new ExportedSnapshot(Id, sequenceNr, ToSnapshot(sequenceNr).Snapshot with { LastEvent = basis });
 
         var import = await Journal.Connect().ImportAsync(hasEvents ? [.. events, snapshot] : [snapshot]);
 
         (import.Snapshots, import.IncompleteIds.Count).ShouldBe((isStored ? 1 : 0, 0));
-        Journal.List("s").Select(entry => SnapshotManifest.Decode(entry).Basis).ShouldBe(isStored ? [basis] : []);
+        Journal.List("s").Select(entry => SnapshotManifest.Decode(entry).LastEvent).ShouldBe(isStored ? [basis] : []);
     });
 
     [Theory]
@@ -56,7 +56,7 @@ public sealed class ImportTests : VirtualTimeTests
             await Journal.Connect().ImportAsync(file);
 
             Journal.List("s").Select(entry => PersistenceKeys.GetSnapshotSequenceNr(entry.Key)).ShouldBe(kept > 0 ? [kept] : []);
-            if (kept == 2) SnapshotManifest.Decode(Journal.List("s")[0]).Basis.ShouldBe(ToMark(kept));
+            if (kept == 2) SnapshotManifest.Decode(Journal.List("s")[0]).LastEvent.ShouldBe(ToMark(kept));
             (await Journal.RecoverAsync(Id)).ShouldBe(kept == 4 ? s_state : isRemoved ? [1, 2, 3] : [1, 2, 3, -1]);
         });
 
@@ -136,15 +136,15 @@ public sealed class ImportTests : VirtualTimeTests
         lines.ShouldBeInRange(2, maxLines);
     });
 
-    private static EventFingerprint ToMark(int number, string writer = "writer") => new(number, ListActor.ToEvent(1, 1, writer).Writer);
+    private static EventFingerprint ToMark(int number, string writer = "writer") => new(number, ListActor.ToEvent(1, 1, writer).WriterHash);
 
     private static ExportedSnapshot ToSnapshot(int number) =>
-        new(Id, number, ListActor.ToSnapshot(s_state[..number]) with { Basis = ToMark(number) });
+        new(Id, number, ListActor.ToSnapshot(s_state[..number]) with { LastEvent = ToMark(number) });
 
     private static List<ExportItem> CreateFile(int deletedTo, params int[] snapshots)
     {
         var events = s_state[deletedTo..].Select(nr => new ExportedEvent(new(0, Id, ListActor.ToEvent(nr, nr, "writer")))).ToList();
         var checksum = events.Aggregate(0L, (sum, next) => sum + next.Checksum);
-        return [.. events, .. snapshots.Select(ToSnapshot), new ExportedRecord(Id, ToMark(deletedTo), deletedTo > 0, checksum)];
+        return [.. events, .. snapshots.Select(ToSnapshot), new ExportTrailer(Id, ToMark(deletedTo), deletedTo > 0, checksum)];
     }
 }

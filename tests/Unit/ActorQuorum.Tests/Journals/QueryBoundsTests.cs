@@ -13,7 +13,7 @@ public sealed class QueryBoundsTests : VirtualTimeTests
 {
     private static string Id => FakeJournalClusters.LateId;
 
-    private SlicedQueries Queries => new(Journal.Connect().Journal, IsLive: false);
+    private MultiClusterQueries Queries => new(Journal.Connect().Journal, IsLive: false);
 
     [Theory]
     [InlineData(100, 1, 1, 32)]
@@ -105,7 +105,7 @@ public sealed class QueryBoundsTests : VirtualTimeTests
     [Fact]
     public void A_browser_with_an_outdated_map_counts_the_data_of_all_clusters() => Run(async () =>
     {
-        var browser = new SlicedBrowser(Journal.Connect().Journal);
+        var browser = new MultiClusterBrowser(Journal.Connect().Journal);
         for (var count = 1; count <= 3; count++)
         {
             if (count > 1) await Journal.GrowAsync();

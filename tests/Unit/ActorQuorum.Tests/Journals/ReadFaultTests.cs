@@ -23,7 +23,7 @@ public sealed class ReadFaultTests : VirtualTimeTests
     {
         var store = OpenFailing(error);
         var router = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["first"] = store, ["b"] = store }), new("j"));
-        var queries = new SlicedQueries(router, isLive);
+        var queries = new MultiClusterQueries(router, isLive);
         using var stop = new CancellationTokenSource();
         Task[] readers =
         [

@@ -91,8 +91,8 @@ public sealed class JournalModelTests : ActorsFixture
         var state = Encoding.UTF8.GetString(loaded?.Payload.Bytes ?? []);
         var recovery = await IdRecovery.BeginAsync(program.Journal, actor, default);
         var from = 1 + (loaded?.Snapshot.SequenceNr ?? 0);
-        if (from > recovery.Head) return state;
-        await foreach (var page in recovery.ReplayAsync(from, recovery.Head, default)) state += IdModel.Describe(page);
+        if (from > recovery.HighestSequenceNr) return state;
+        await foreach (var page in recovery.ReplayAsync(from, recovery.HighestSequenceNr, default)) state += IdModel.Describe(page);
         return state;
     }
 
@@ -224,7 +224,7 @@ public sealed class JournalModelTests : ActorsFixture
     private async Task ProjectAsync(IdModel id)
     {
         var admin = new ProjectionAdmin(_program.Journal);
-        await admin.OrderAsync("view", await admin.FindEndAsync(default), default);
+        await admin.RequestResumeAsync("view", await admin.FindEndAsync(default), default);
         (await admin.DescribeAsync("view", default)).Next.ShouldBeNull();
         var next = id.Events.Count;
         await PersistAsync(id);
@@ -236,7 +236,7 @@ public sealed class JournalModelTests : ActorsFixture
         await FailAsync(admin.SkipAsync("view", _random.Pick(id.Name, "other"), next, default));
         await admin.SkipAsync("view", id.Name, next + 1, default);
         (await admin.ReadAsync("view", default)).SelectMany(stored => stored.Skipped).ShouldContain(found.Offset);
-        await FailAsync(admin.OrderAsync("view", JournalPosition.After(long.MaxValue), default));
+        await FailAsync(admin.RequestResumeAsync("view", JournalPosition.After(long.MaxValue), default));
         await admin.RemoveAsync("view", default);
         (await admin.ReadAsync("view", default)).Sum(stored => stored.Counters.KeptBytes).ShouldBe(0);
     }
@@ -275,7 +275,7 @@ public sealed class JournalModelTests : ActorsFixture
             var growth = new JournalGrowth(router) { FirstEndpoints = "first" };
             await growth.AddAsync(name, name, _random.OneIn(3) ? _clusters[^1] : null, default);
             await FailAsync(growth.AddAsync(_random.Pick("first", "no name", "again"), _random.Pick(name, "first"), null, default));
-            if (_random.OneIn(2)) await new RecordMover(router).SettleAsync(default);
+            if (_random.OneIn(2)) await new IdRecordMover(router).CompleteMovesAsync(default);
         }
 
         _clusters.Add(name);

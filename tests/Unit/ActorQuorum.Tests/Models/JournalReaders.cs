@@ -12,7 +12,7 @@ namespace ActorQuorum.Tests.Models;
 /// <summary>Compares the journal's queries, and what its tools report, with the model. Each event has its own timestamp.</summary>
 internal sealed class JournalReaders(Random random, PluginProcess program, IdModel[] ids)
 {
-    private readonly SlicedQueries _queries = new(program.Journal, IsLive: false) { PageEvents = random.Pick(1, 50) };
+    private readonly MultiClusterQueries _queries = new(program.Journal, IsLive: false) { PageEvents = random.Pick(1, 50) };
 
     /// <param name="areInOrder">Whether the events were stored in the order of their timestamps. An import ends that.</param>
     public async Task CheckIndexAsync(bool areInOrder)
@@ -53,10 +53,10 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
         var loaded = await program.Snapshots.LoadAsync(new(id.Name), criteria, default);
         (loaded?.Snapshot.SequenceNr ?? 0).ShouldBe(id.Snapshots.Keys.LastOrDefault(number => number <= criteria.MaxSequenceNr));
 
-        var browser = new SlicedBrowser(program.Journal);
+        var browser = new MultiClusterBrowser(program.Journal);
         (await browser.SummarizeAsync(id.Name)).Highest.ShouldBe(id.Events.Count);
         (await browser.MeasureAsync('e', KeyName.Of(id.Name))).Count.ShouldBe(id.Stored.Count());
-        (await new SlicedBrowser(program.Snapshots.Router).MeasureAsync('s', default)).Count
+        (await new MultiClusterBrowser(program.Snapshots.Router).MeasureAsync('s', default)).Count
             .ShouldBe(ids.Sum(next => next.Snapshots.Count));
 
         // The error for an unreadable event names this offset.
@@ -72,12 +72,12 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
         var clusters = await JournalStatusPoll.RunAsync(program.Journal, Timeout.InfiniteTimeSpan, default);
         (clusters.Count(next => next.Problem is null), clusters.Sum(next => next.Slices)).ShouldBe((count, SliceRange.Count));
         if (count == 1) return;
-        (await JournalBrowser.ListJournalsAsync(new(program.Journal.Current!.Parts[0].NonUrgent)).ToListAsync())
+        (await JournalBrowser.ListJournalsAsync(new(program.Journal.Topology!.Clusters[0].Store)).ToListAsync())
             .ShouldBe(program.Routers.Select(router => router.Keys.Prefix), ignoreOrder: true);
     }
 
     /// <summary>An offset that the journal has not issued must fail, and not advise a place to go on from.</summary>
-    private async Task CheckForeignOffsetAsync(SlicedQueries queries, FoundEvent found)
+    private async Task CheckForeignOffsetAsync(MultiClusterQueries queries, FoundEvent found)
     {
         var position = JournalPosition.Parse(found.OffsetText)!;
         var (first, last) = (random.Next(2 * SliceRange.Count), random.Next(2 * SliceRange.Count));
@@ -87,7 +87,8 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
         var withOtherMark = Enumerable.Range(0, 62).Select(bit => found.Offset | (1L << bit))
             .FirstOrDefault(
                 offset => Epoch.GetMarker(offset) != Epoch.GetMarker(found.Offset) && Epoch.GetMarker(offset) > Epoch.MaxRevisions);
-        var foreign = random.Pick(position with { PassedMoves = 99 }, position.With(9, 1), position.With(found.Cluster, withOtherMark));
+        var foreign = random.Pick(
+            position with { PassedMoves = 99 }, position.With(9, 1), position.With(found.ClusterIndex, withOtherMark));
         if (withOtherMark == 0 || Epoch.GetMarker(found.Offset) <= Epoch.MaxRevisions) return;
         (await Should.ThrowAsync<UnknownOffsetException>(ListAsync(queries.ByTagAsync(null, foreign)).AsTask())).ResumeText.ShouldBeNull();
     }

@@ -64,7 +64,7 @@ internal sealed class PluginConnections
     private async Task CompleteMovesAsync(JournalRouter router)
     {
         using var stop = new CancellationTokenSource();
-        var settling = new RecordMover(router).KeepSettledAsync(stop.Token);
+        var settling = new IdRecordMover(router).KeepCompletingMovesAsync(stop.Token);
         await _system.WhenTerminated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await stop.CancelAsync().ConfigureAwait(false);
         await settling.ConfigureAwait(false);

@@ -44,7 +44,7 @@ internal sealed class CopySide
     private readonly CancellationToken _cancellation;
 
     /// <summary>The direct writer with its size limit and key prefix length, or null unless the journal is ActorQuorum's.</summary>
-    private readonly (SlicedWriter Writer, int MaxBytes, int PrefixBytes)? _quorum;
+    private readonly (MultiClusterWriter Writer, int MaxBytes, int PrefixBytes)? _quorum;
 
     public CopySide(CopySystems systems, PersistencePlugins plugins, CancellationToken cancellation)
     {
@@ -68,7 +68,7 @@ internal sealed class CopySide
         config = system.Settings.Config.GetConfig(store);
         if (Type.GetType(config.GetString("class")) != typeof(Snapshots.QuorumSnapshotStore)) return;
         var prefix = new PluginSettings(config, PluginSettings.SnapshotSection).KeyPrefix;
-        SnapshotIds = new SlicedBrowser(PluginConnections.Of(systems.Snapshots).GetRouter(prefix)).ListSnapshotIdsAsync();
+        SnapshotIds = new MultiClusterBrowser(PluginConnections.Of(systems.Snapshots).GetRouter(prefix)).ListSnapshotIdsAsync();
     }
 
     public string Name { get; }

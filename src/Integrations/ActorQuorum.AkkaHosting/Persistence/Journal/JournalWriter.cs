@@ -16,7 +16,7 @@ namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 /// record.
 /// </summary>
 internal sealed class JournalWriter(
-    ExtendedActorSystem system, JournalRouter router, SlicedWriter writer, int maxWriteBytes, int keyPrefixBytes)
+    ExtendedActorSystem system, JournalRouter router, MultiClusterWriter writer, int maxWriteBytes, int keyPrefixBytes)
 {
     private readonly int _maxCombinedRecordBytes = Math.Min(maxWriteBytes, WriteBatcher.MaxBatchBytes);
     private readonly PersistenceIdQueue _queue = new();

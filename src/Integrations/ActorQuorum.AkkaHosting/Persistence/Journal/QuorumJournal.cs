@@ -86,21 +86,21 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         {
             var recovery = s_replay.Value?.Recovery
                 ?? await BeginRecoveryAsync(persistenceId, CancellationToken.None).ConfigureAwait(false);
-            var pages = recovery.ReplayAsync(fromSequenceNr, Math.Min(toSequenceNr, recovery.Head), CancellationToken.None);
+            var pages = recovery.ReplayAsync(fromSequenceNr, Math.Min(toSequenceNr, recovery.HighestSequenceNr), CancellationToken.None);
             await foreach (var page in pages.ConfigureAwait(false))
             {
-                foreach (var next in page)
+                foreach (var stored in page)
                 {
                     try
                     {
                         recoveryCallback(new Persistent(
-                            next.Deserialize(_system, persistenceId), next.SequenceNr, persistenceId, next.Manifest, isDeleted: false,
-                            sender: null, next.WriterGuid, next.Timestamp));
+                            stored.Deserialize(_system, persistenceId), stored.SequenceNr, persistenceId, stored.Manifest, isDeleted: false,
+                            sender: null, stored.WriterGuid, stored.Timestamp));
                     }
                     catch (Exception e)
                     {
-                        var offset = await recovery.FindOffsetAsync(next.SequenceNr).ConfigureAwait(false);
-                        throw new UnreadableEventException(persistenceId, next.SequenceNr, offset, e).WrapIfCorrupt(next);
+                        var offset = await recovery.FindOffsetAsync(stored.SequenceNr).ConfigureAwait(false);
+                        throw new UnreadableEventException(persistenceId, stored.SequenceNr, offset, e).WrapIfCorrupt(stored);
                     }
 
                     if (--max == 0) return;
@@ -121,7 +121,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
         // The base class handles everything except the writes of a journal that is sharded over several clusters. Only such a journal has a
         // Map, which assigns persistence IDs to clusters.
-        if (message is not WriteMessages write || !_parts.IsValueCreated || _parts.Value.Router.Current?.Map is null)
+        if (message is not WriteMessages write || !_parts.IsValueCreated || _parts.Value.Router.Topology?.Map is null)
             return _replies?.TryHandle(message) == true || base.AroundReceive(receive, message);
         if (_replies is null)
         {

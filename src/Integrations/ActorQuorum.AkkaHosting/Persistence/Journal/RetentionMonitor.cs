@@ -28,29 +28,29 @@ internal sealed class RetentionMonitor(ILoggingAdapter log)
     public void OnDeleted(JournalRouter router, string persistenceId)
     {
         // Check each cluster that can hold events of this ID.
-        foreach (var part in router.Current!.GetChain(KeyName.Of(persistenceId)))
-            if (_pendingClusters.TryAdd(part.Name, true))
-                Scheduler.Detach(next => CheckAsync(router, next), part);
+        foreach (var cluster in router.Topology!.GetOwnerHistory(KeyName.Of(persistenceId)))
+            if (_pendingClusters.TryAdd(cluster.Name, true))
+                Scheduler.Detach(other => CheckAsync(router, other), cluster);
     }
 
-    private async Task CheckAsync(JournalRouter router, JournalPart part)
+    private async Task CheckAsync(JournalRouter router, JournalClusterClient cluster)
     {
         await Task.Delay(s_delay, Scheduler.Time).ConfigureAwait(false);
-        _pendingClusters.TryRemove(part.Name, out _);
+        _pendingClusters.TryRemove(cluster.Name, out _);
         try
         {
-            foreach (var stored in await ProjectionRegistration.ListAsync(part, default).ConfigureAwait(false))
+            foreach (var registration in await ProjectionRegistration.ListAsync(cluster, default).ConfigureAwait(false))
             {
-                var key = (part.Name, stored.Name);
-                if (!await ProjectionProgress.IsAbandonedAsync(router, stored, default).ConfigureAwait(false))
+                var key = (cluster.Name, registration.Name);
+                if (!await ProjectionProgress.IsAbandonedAsync(router, registration, default).ConfigureAwait(false))
                 {
                     _reportedBytes.TryRemove(key, out _);
                 }
-                else if (stored.Counters.KeptBytes >= 2 * _reportedBytes.GetValueOrDefault(key))
+                else if (registration.Counters.KeptBytes >= 2 * _reportedBytes.GetValueOrDefault(key))
                 {
-                    _reportedBytes[key] = stored.Counters.KeptBytes;
-                    var remedy = new Remedies(stored.Name, router.Keys.Prefix).Abandoned;
-                    log.Warning("The projection {0} holds {1} bytes. {2}", stored.Name, stored.Counters.KeptBytes, remedy);
+                    _reportedBytes[key] = registration.Counters.KeptBytes;
+                    var remedy = new OperatorAdvice(registration.Name, router.Keys.Prefix).Abandoned;
+                    log.Warning("The projection {0} holds {1} bytes. {2}", registration.Name, registration.Counters.KeptBytes, remedy);
                 }
             }
         }

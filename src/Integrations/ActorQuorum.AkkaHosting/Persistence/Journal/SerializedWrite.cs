@@ -45,13 +45,13 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
         var sizeBytes = (5 * keyBytes) + (2 * idBytes);
         foreach (var message in (IEnumerable<IPersistentRepresentation>)write.Payload)
         {
-            var next = events[count] = Serialize(system, message, now);
-            sizeBytes += EventOverheadBytes + next.Payload.Bytes.Length;
+            var stored = events[count] = Serialize(system, message, now);
+            sizeBytes += EventOverheadBytes + stored.Payload.Bytes.Length;
 
             // Metadata (writer, manifests and tags) is counted only when it differs from the previous event's.
-            if (count++ > 0 && next.HasSameMetadata(events[count - 2])) continue;
-            sizeBytes += EventOverheadBytes + GetSize(next.WriterGuid) + GetSize(next.Manifest) + GetSize(next.Payload.Manifest);
-            foreach (var tag in next.Tags)
+            if (count++ > 0 && stored.HasSameMetadata(events[count - 2])) continue;
+            sizeBytes += EventOverheadBytes + GetSize(stored.WriterGuid) + GetSize(stored.Manifest) + GetSize(stored.Payload.Manifest);
+            foreach (var tag in stored.Tags)
                 sizeBytes += GetSize(tag) + ((tags ??= []).Add(tag) ? keyBytes + Math.Min(GetSize(tag), KeyName.MaxBytes) : 0);
         }
 

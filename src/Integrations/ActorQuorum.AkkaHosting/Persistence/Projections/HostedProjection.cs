@@ -43,7 +43,7 @@ internal sealed class HostedProjection(
     /// </summary>
     public static string PhaseSettings { get; } = $$"""
         akka.coordinated-shutdown.phases {
-          {{Phase}} { timeout = {{(int)ProjectionPlan.StopGracePeriod.TotalSeconds + 5}}s, depends-on = [service-requests-done] }
+          {{Phase}} { timeout = {{(int)ProjectionSettings.StopGracePeriod.TotalSeconds + 5}}s, depends-on = [service-requests-done] }
           service-stop.depends-on = [service-requests-done, {{Phase}}]
         }
         """;
@@ -91,7 +91,7 @@ internal sealed class HostedProjection(
 
             // Return as soon as the projection is registered in every cluster (there is one registrar for each). The Started task can take
             // longer, because it also waits for a crashed replica's lease to expire, and that would use up the shared time limit.
-            if (process.Status.Registrars is [_, ..] registrars && registrars.All(next => next.Latest is { Exists: true })) return;
+            if (process.Status.Pollers is [_, ..] registrars && registrars.All(next => next.Latest is { Exists: true })) return;
         }
 
         Logging.GetLogger(system, MeterName).Warning(
@@ -127,7 +127,7 @@ internal sealed class HostedProjection(
         await process.RunAsync(stop, abort).ConfigureAwait(false);
     }
 
-    private ProjectionPlan CreatePlan(ActorSystem system)
+    private ProjectionSettings CreatePlan(ActorSystem system)
     {
         var plugin = $"{PluginSettings.QuerySection}.{options.Journal}";
         if (!system.Settings.Config.HasPath(plugin))

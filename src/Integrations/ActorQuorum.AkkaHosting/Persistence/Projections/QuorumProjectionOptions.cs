@@ -52,7 +52,7 @@ public sealed class QuorumProjectionOptions
     /// How long one call of the handler or of <see cref="OnErased"/> may take, up to a day. After that, its token is cancelled, and the
     /// health check names the event. The batch is retried once the call has thrown. The default is one minute.
     /// </summary>
-    public TimeSpan HandlerTimeout { get; set; } = ProjectionPlan.DefaultHandlerTimeout;
+    public TimeSpan HandlerTimeout { get; set; } = ProjectionSettings.DefaultHandlerTimeout;
 
     /// <summary>The store for the offsets and for the handler's transaction. Null uses the one from <c>WithQuorum</c>.</summary>
     public QuorumStore? Store { get; set; }
@@ -64,7 +64,7 @@ public sealed class QuorumProjectionOptions
     /// How many bytes of deleted events each cluster retains until the projection has handled them, up to 1 GiB. The default is 64 MiB.
     /// When the limit is exceeded, the projection misses deleted events, and its health check is degraded.
     /// </summary>
-    public long MaxKeptBytes { get; set; } = ProjectionPlan.DefaultMaxKeptBytes;
+    public long MaxKeptBytes { get; set; } = ProjectionSettings.DefaultMaxKeptBytes;
 
     /// <summary>The maximum delay before a failed batch is retried, from 200 ms to an hour. The default is 30 seconds.</summary>
     public TimeSpan MaxBackoff { get; set; } = TimeSpan.FromSeconds(30);

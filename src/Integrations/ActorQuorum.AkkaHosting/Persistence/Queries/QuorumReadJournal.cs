@@ -33,8 +33,8 @@ public sealed class QuorumReadJournal
 
     private readonly ExtendedActorSystem _system;
     private readonly EventAdapters _adapters;
-    private SlicedQueries _current;
-    private SlicedQueries _live;
+    private MultiClusterQueries _current;
+    private MultiClusterQueries _live;
     private Func<UnreadableEventException, bool>? _skips;
 
     internal QuorumReadJournal(ExtendedActorSystem system, Config config)
@@ -161,7 +161,7 @@ public sealed class QuorumReadJournal
         };
     }
 
-    private static Func<IAsyncEnumerable<IEnumerable<FoundEvent>>> After(SlicedQueries queries, string? tag, JournalPosition position)
+    private static Func<IAsyncEnumerable<IEnumerable<FoundEvent>>> After(MultiClusterQueries queries, string? tag, JournalPosition position)
     {
         // Validate here, so that an offset that was issued for different slices fails the call instead of the stream.
         var start = position.For(queries.Slices);
@@ -172,13 +172,13 @@ public sealed class QuorumReadJournal
     private Source<EventEnvelope, NotUsed> ToSource(Func<IAsyncEnumerable<IEnumerable<FoundEvent>>> pages) =>
         Source.FromGraph(new PageSource<FoundEvent, EventEnvelope>(pages, ToEnvelopes));
 
-    private Source<EventEnvelope, NotUsed> ByPersistenceId(SlicedQueries queries, string persistenceId, long from, long to)
+    private Source<EventEnvelope, NotUsed> ByPersistenceId(MultiClusterQueries queries, string persistenceId, long from, long to)
     {
         ArgumentNullException.ThrowIfNull(persistenceId);
         return ToSource(() => queries.ByPersistenceIdAsync(persistenceId, from, to));
     }
 
-    private Source<EventEnvelope, NotUsed> ByTag(SlicedQueries queries, string? tag, Offset? offset) => ToSource(offset switch
+    private Source<EventEnvelope, NotUsed> ByTag(MultiClusterQueries queries, string? tag, Offset? offset) => ToSource(offset switch
     {
         null or NoOffset => After(queries, tag, JournalPosition.Start),
         Sequence sequence => After(queries, tag, JournalPosition.After(Math.Max(0, sequence.Value))),

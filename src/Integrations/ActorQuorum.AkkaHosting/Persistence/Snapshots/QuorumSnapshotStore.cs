@@ -14,7 +14,7 @@ namespace ActorQuorum.AkkaHosting.Persistence.Snapshots;
 
 /// <summary>
 /// The Akka.Persistence snapshot store plugin that keeps actors' snapshots in ActorQuorum. HOCON names this class. It adapts Akka's plugin
-/// API to <see cref="SlicedSnapshots"/>, runs the operations of each persistence ID in order, and periodically deletes the remains of
+/// API to <see cref="MultiClusterSnapshots"/>, runs the operations of each persistence ID in order, and periodically deletes the remains of
 /// unfinished saves.
 /// </summary>
 #pragma warning disable CA1001 // The token source uses neither a wait handle nor a timer.
@@ -29,7 +29,7 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     private readonly CancellationTokenSource _stopped = new();
 
     /// <summary>Created on first use, so that the persistent actors receive a configuration error instead of a timeout.</summary>
-    private readonly Lazy<SlicedSnapshots> _snapshots;
+    private readonly Lazy<MultiClusterSnapshots> _snapshots;
 
     /// <summary>The sender of the current message.</summary>
     private IActorRef _requester = ActorRefs.Nobody;
@@ -149,7 +149,7 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     /// actor is stopped.
     /// </summary>
     private async Task<T> RunAsync<T>(
-        string persistenceId, string action, Func<SlicedSnapshots, Task<T>> operation, Incarnation? actor,
+        string persistenceId, string action, Func<MultiClusterSnapshots, Task<T>> operation, Incarnation? actor,
         CancellationToken cancellationToken)
     {
         var requester = _requester;
@@ -164,16 +164,16 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
         }
     }
 
-    private SlicedSnapshots Open()
+    private MultiClusterSnapshots Open()
     {
         var connections = PluginConnections.Of(_system);
-        var snapshots = new SlicedSnapshots(
+        var snapshots = new MultiClusterSnapshots(
             connections.GetRouter(_settings.KeyPrefix), _settings.GetSize("chunk-size"), connections.GetRouter);
         _ = SweepAsync(snapshots, _settings.AbandonedAfter, _stopped.Token);
         return snapshots;
     }
 
-    private async Task SweepAsync(SlicedSnapshots snapshots, TimeSpan period, CancellationToken cancellationToken)
+    private async Task SweepAsync(MultiClusterSnapshots snapshots, TimeSpan period, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
         {

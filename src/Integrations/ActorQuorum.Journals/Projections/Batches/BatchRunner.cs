@@ -12,10 +12,8 @@ namespace ActorQuorum.Journals.Projections;
 /// The batch size halves after each failure, and doubles again after eight successes. Shrinking isolates the event that causes an error. It
 /// also lets a handler make progress that writes too much for one transaction, or that reads a key after writing it, which would miss the
 /// uncommitted write.
-/// <para>A projection passes journal events to a handler, usually to update a read model. A slice is a hash partition of the persistence
-/// IDs.</para>
 /// </remarks>
-internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
+internal sealed class BatchRunner(ProjectionSettings projection, SliceRange slices)
 {
     private const int BatchesBeforeGrowth = 8;
 
@@ -45,9 +43,9 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     /// <summary>The batch whose handler is running in the current asynchronous flow, or null.</summary>
     public static RunningBatch? Current => s_current.Value;
 
-    public RunningBatch Running { get; } = new(plan);
+    public RunningBatch Running { get; } = new(projection);
 
-    public int Size { get; private set; } = plan.BatchSize;
+    public int Size { get; private set; } = projection.BatchSize;
 
     /// <summary>Called when a batch exceeds its time limit, because a handler that ignores its token may never return.</summary>
     public Action<TimeoutException> TimedOut { get; init; } = _ => { };
@@ -108,8 +106,8 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         async Task<bool> FillAsync(StoreTransaction writes, DbTransaction? sql)
         {
             var call = new HandlerCall(slices, events, writes, abort) { DbTransaction = sql, IsReplay = isReplay };
-            var readDetector = new PendingWriteReadDetector(writes, plan.IsInActor);
-            await readDetector.ObserveAsync(plan.Store, () => HandleAsync(call)).AnyContext();
+            var readDetector = new PendingWriteReadDetector(writes, projection.IsInActor);
+            await readDetector.ObserveAsync(projection.Store, () => HandleAsync(call)).AnyContext();
             isHandled = true;
 
             // IsFound means that the handler has read a key that its uncommitted transaction writes, so the read was stale. IsSuspected
@@ -128,9 +126,11 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     /// </summary>
     private async Task HandleAsync(HandlerCall call)
     {
-        if (call.Events.Count == 0 || (call.Events[0].IsNotice ? plan.HandleErasureAsync : plan.HandleAsync) is not { } handle) return;
+        if (call.Events.Count == 0
+            || (call.Events[0].IsErasureNotice ? projection.HandleErasureAsync : projection.HandleAsync) is not { } handle)
+            return;
         s_current.Value = Running;
-        using var limit = new CancellationTokenSource(plan.HandlerTimeout, Scheduler.Time);
+        using var limit = new CancellationTokenSource(projection.HandlerTimeout, Scheduler.Time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(call.Stop, limit.Token);
         using var report = limit.Token.Register(() => TimedOut(CreateTimeoutError(cause: null)));
         try
@@ -146,12 +146,12 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     }
 
     private TimeoutException CreateTimeoutError(Exception? cause) => new(
-        FormattableString.Invariant($"the handler is cancelled after its HandlerTimeout of {plan.HandlerTimeout.TotalSeconds} s"),
+        FormattableString.Invariant($"the handler is cancelled after its HandlerTimeout of {projection.HandlerTimeout.TotalSeconds} s"),
         cause);
 
     private void WarnOnce(string text)
     {
-        if (_warnings.Add(text)) plan.Failed?.Invoke(new(text));
+        if (_warnings.Add(text)) projection.Failed?.Invoke(new(text));
     }
 
     /// <summary>
@@ -169,7 +169,7 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     /// </summary>
     private bool Grow()
     {
-        if (++_successes % BatchesBeforeGrowth == 0) Size = Math.Min(2 * Size, plan.BatchSize);
+        if (++_successes % BatchesBeforeGrowth == 0) Size = Math.Min(2 * Size, projection.BatchSize);
         return true;
     }
 }

@@ -14,14 +14,8 @@ namespace ActorQuorum.Journals.Projections;
 /// Instead of waiting, the erasure deletes the event and leaves a marker in the projection's <see cref="ProjectionRegistration"/>, because
 /// the batch then holds the only copy. The marker is removed when the batch is committed. If the batch is discarded or its lease expires,
 /// the marker becomes a defect that tells the operator that the read model has missed an event.
-/// <para>Terms:</para>
-/// <list type="bullet">
-/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
-/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
-/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
-/// </list>
 /// </remarks>
-internal sealed class RunningBatch(ProjectionPlan plan)
+internal sealed class RunningBatch(ProjectionSettings projection)
 {
     /// <summary>Keeps a registration within its size limit. Beyond it, an erasure reports that the projection has missed events.</summary>
     private const int MaxMarkers = 1000;
@@ -38,11 +32,11 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     /// The markers that this worker still has to remove, by event: the cluster that stores the marker, and whether a batch with the event
     /// has been committed.
     /// </summary>
-    private readonly Dictionary<(string Id, long Offset), (JournalPart Part, bool IsCommitted)> _erased = [];
+    private readonly Dictionary<(string Id, long Offset), (JournalClusterClient Part, bool IsCommitted)> _erased = [];
     private List<FoundEvent> _events = [];
     private long _startedAt;
 
-    public ProjectionPlan Plan => plan;
+    public ProjectionSettings Projection => projection;
 
     private bool MayBeBlocked => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _startedAt)) >= s_blockedAfter;
 
@@ -53,12 +47,12 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     public void Begin(List<FoundEvent> events)
     {
         lock (_gate) (_events, _startedAt) = (events, Scheduler.Time.GetTimestamp());
-        s_running.GetOrCreateValue(plan.Journal)[this] = plan.Name;
+        s_running.GetOrCreateValue(projection.Journal)[this] = projection.Name;
     }
 
     public void End(bool isCommitted)
     {
-        s_running.GetOrCreateValue(plan.Journal).TryRemove(this, out _);
+        s_running.GetOrCreateValue(projection.Journal).TryRemove(this, out _);
         lock (_gate)
         {
             foreach (var key in isCommitted && _erased.Count > 0 ? _events.Select(found => (found.PersistenceId, found.Offset)) : [])
@@ -76,29 +70,29 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     /// Stores a marker for an event that is about to be erased. Returns false if the batch does not contain the event, or there are too
     /// many markers.
     /// </summary>
-    public async Task<bool> TryMarkErasedAsync(JournalPart part, string id, long offset, CancellationToken stop)
+    public async Task<bool> TryMarkErasedAsync(JournalClusterClient cluster, string id, long offset, CancellationToken stop)
     {
         // Track the marker before writing it, so that the worker also removes one whose write only appears to have failed.
         lock (_gate)
         {
             if (!Contains(id, offset)) return false;
-            _erased[(id, offset)] = (part, IsCommitted: false);
+            _erased[(id, offset)] = (cluster, IsCommitted: false);
         }
 
-        var marker = ErasedInFlightEvent.Of(plan.Lease, offset);
+        var marker = ErasedInFlightEvent.Of(projection.Lease, offset);
         var isMarked = false;
-        await ProjectionRegistration.ChangeAsync(part, plan.Name, AddMarker, stop).AnyContext();
+        await ProjectionRegistration.ChangeAsync(cluster, projection.Name, AddMarker, stop).AnyContext();
         if (isMarked && Contains(id, offset)) return true;
 
         // The batch has ended meanwhile or the marker did not fit. Remove the marker without recording a defect (isCommitted: true),
         // because the caller decides that from the projection's offsets.
-        await RemoveMarkerAsync(part, offset, isCommitted: true, stop).AnyContext();
+        await RemoveMarkerAsync(cluster, offset, isCommitted: true, stop).AnyContext();
         return false;
 
-        ProjectionRegistration AddMarker(ProjectionRegistration stored)
+        ProjectionRegistration AddMarker(ProjectionRegistration registration)
         {
-            isMarked = stored.ErasedInBatches.Count < MaxMarkers;
-            return isMarked ? stored with { ErasedInBatches = [.. stored.ErasedInBatches.Union([marker])] } : stored;
+            isMarked = registration.ErasedInBatches.Count < MaxMarkers;
+            return isMarked ? registration with { ErasedInBatches = [.. registration.ErasedInBatches.Union([marker])] } : registration;
         }
     }
 
@@ -109,17 +103,17 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     /// <param name="abort">Cancels the operation.</param>
     public async Task ResolveMarkersAsync(bool isDropping, CancellationToken abort)
     {
-        foreach (var (key, (part, isCommitted)) in _erased.Where(erased => isDropping || erased.Value.IsCommitted).ToList())
+        foreach (var (key, (cluster, isCommitted)) in _erased.Where(erased => isDropping || erased.Value.IsCommitted).ToList())
         {
-            await RemoveMarkerAsync(part, key.Offset, isCommitted, abort).AnyContext();
+            await RemoveMarkerAsync(cluster, key.Offset, isCommitted, abort).AnyContext();
             _erased.Remove(key);
         }
     }
 
-    private Task RemoveMarkerAsync(JournalPart part, long offset, bool isCommitted, CancellationToken stop)
+    private Task RemoveMarkerAsync(JournalClusterClient cluster, long offset, bool isCommitted, CancellationToken stop)
     {
-        var marker = ErasedInFlightEvent.Of(plan.Lease, offset);
+        var marker = ErasedInFlightEvent.Of(projection.Lease, offset);
         return ProjectionRegistration.ChangeAsync(
-            part, plan.Name, stored => stored.ResolveErasedEvents(next => next == marker, isCommitted), stop);
+            cluster, projection.Name, registration => registration.ResolveErasedEvents(next => next == marker, isCommitted), stop);
     }
 }

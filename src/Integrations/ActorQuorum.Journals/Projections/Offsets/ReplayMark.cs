@@ -18,12 +18,13 @@ internal sealed class ReplayMark(QuorumStore store, string offsetPrefix)
     /// <summary>Raises the mark of some consecutive slices. Call it before their offsets are rewound.</summary>
     public async Task RaiseAsync(List<JournalPosition> reached, CancellationToken cancellationToken)
     {
-        for (var isStored = !reached.HasProgress; !isStored;)
+        if (!reached.HasProgress) return;
+        while (true)
         {
             var entry = await store.GetAsync(_key, cancellationToken: cancellationToken).AnyContext();
             var raised = Parse(entry).RaiseTo(reached);
             var write = new StoreTransaction().WhenUnchanged(_key, entry?.ModRevision ?? 0).Put(_key, string.Join(' ', raised.Merge()));
-            (isStored, _) = await store.CommitAsync(write, cancellationToken).AnyContext();
+            if ((await store.CommitAsync(write, cancellationToken).AnyContext()).IsCommitted) return;
         }
     }
 

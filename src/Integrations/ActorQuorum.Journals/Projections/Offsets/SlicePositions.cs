@@ -11,18 +11,18 @@ internal static class SlicePositions
         public bool CoverAllSlices => positions.Select(position => position.Slices.First).Append(SliceRange.Count)
             .SequenceEqual(positions.Select(position => position.Slices.Last + 1).Prepend(0));
 
-        public IEnumerable<int> Clusters => Enumerable.Range(0, positions.Max(position => position.Offsets.Length));
+        public IEnumerable<int> ClusterIndexes => Enumerable.Range(0, positions.Max(position => position.Offsets.Length));
 
         /// <summary>The latest position from which a query returns all unhandled events.</summary>
         public JournalPosition Start => new(
             new(positions[0].Slices.First, positions[^1].Slices.Last), positions.Min(position => position.PassedMoves),
-            [.. positions.Clusters.Select(cluster => positions.Min(position => position.GetOffset(cluster)))]);
+            [.. positions.ClusterIndexes.Select(clusterIndex => positions.Min(position => position.GetOffset(clusterIndex)))]);
 
         /// <summary>Whether the position of the event's slice is at or after the event.</summary>
         public bool HavePassed(FoundEvent found)
         {
             var position = positions is [var only] ? only : positions.At(SliceRange.GetSlice(found.PersistenceId));
-            return found.Offset <= position.GetOffset(found.Cluster);
+            return found.Offset <= position.GetOffset(found.ClusterIndex);
         }
 
         public JournalPosition At(int slice) => positions.Find(position => position.Slices.Contains(slice))!;
@@ -52,11 +52,13 @@ internal static class SlicePositions
         public List<JournalPosition> Merge()
         {
             List<JournalPosition> merged = [];
-            foreach (var next in positions)
+            foreach (var position in positions)
             {
-                if (merged is [.., var last] && positions.Clusters.All(cluster => last.GetOffset(cluster) == next.GetOffset(cluster)))
-                    merged[^1] = new(new(last.Slices.First, next.Slices.Last), Math.Min(last.PassedMoves, next.PassedMoves), last.Offsets);
-                else merged.Add(next);
+                if (merged is [.., var last] && positions.ClusterIndexes.All(
+                    clusterIndex => last.GetOffset(clusterIndex) == position.GetOffset(clusterIndex)))
+                    merged[^1] = new(
+                        new(last.Slices.First, position.Slices.Last), Math.Min(last.PassedMoves, position.PassedMoves), last.Offsets);
+                else merged.Add(position);
             }
 
             return merged;
@@ -70,7 +72,7 @@ internal static class SlicePositions
         Offsets =
         [
             .. Enumerable.Range(0, Math.Max(position.Offsets.Length, reached.Offsets.Length))
-                .Select(cluster => Math.Max(position.GetOffset(cluster), reached.GetOffset(cluster))),
+                .Select(clusterIndex => Math.Max(position.GetOffset(clusterIndex), reached.GetOffset(clusterIndex))),
         ],
     };
 }

@@ -21,13 +21,6 @@ namespace ActorQuorum.Journals.Projections;
 /// <item>The erasure's first command leaves each projection a notice. <see cref="WaitForNoticesAsync"/> waits until they are gone, because
 /// they contain the ID.</item>
 /// </list>
-/// <para>Terms:</para>
-/// <list type="bullet">
-/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
-/// <item>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
-/// projection still needs.</item>
-/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
-/// </list>
 /// </remarks>
 internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
 {
@@ -43,7 +36,7 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     /// The running batch of the projection handler that has called this erasure, or null. Waiting for that projection would deadlock.
     /// </summary>
     private readonly RunningBatch? _callingBatch =
-        BatchRunner.Current?.Plan.Journal.Keys.Prefix == router.Keys.Prefix ? BatchRunner.Current : null;
+        BatchRunner.Current?.Projection.Journal.Keys.Prefix == router.Keys.Prefix ? BatchRunner.Current : null;
 
     /// <summary>The names of the projections that had not handled all events when they were erased.</summary>
     public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
@@ -55,30 +48,32 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     public SortedSet<string> Pending { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Deletes the hashes of erased IDs (key kind 'f'), which stored data can contain and nothing reads.</summary>
-    public static async Task DeleteStoredHashesAsync(JournalPart part, CancellationToken stop)
+    public static async Task DeleteStoredHashesAsync(JournalClusterClient cluster, CancellationToken stop)
     {
-        var hashes = PersistenceKeys.WithPrefix(part.Keys.Key('f'));
-        if (await new StoreReader(part.NonUrgent).FindFirstAsync(hashes, stop).AnyContext() is not null)
-            await part.NonUrgent.CommitAsync(new TxnRequest { Success = { Txn.Delete(hashes) } }, stop).AnyContext();
+        var hashes = PersistenceKeys.WithPrefix(cluster.Keys.Key('f'));
+        if (await cluster.Reader.FindFirstAsync(hashes, stop).AnyContext() is not null)
+            await cluster.Store.CommitAsync(new TxnRequest { Success = { Txn.Delete(hashes) } }, stop).AnyContext();
     }
 
-    public async Task WaitAsync(JournalPart part, CancellationToken stop)
+    public async Task WaitAsync(JournalClusterClient cluster, CancellationToken stop)
     {
         // Skip the projections that select none of the ID's events (Last is zero), and the one whose handler has called this erasure.
-        var projections = await FindLastOffsetsAsync(part, stop).AnyContext();
-        foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _callingBatch?.Plan.Name))
+        var projections = await FindLastOffsetsAsync(cluster, stop).AnyContext();
+        foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _callingBatch?.Projection.Name))
         {
             while (Scheduler.Time.GetElapsedTime(_startedAt) < s_maxWait)
             {
-                var stored = await ProjectionRegistration.ReadAsync(part, listed.Name, stop).AnyContext();
-                var progress = await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext();
+                var registration = await ProjectionRegistration.ReadAsync(cluster, listed.Name, stop).AnyContext();
+                var progress = await ProjectionProgress.ReadAsync(router, registration, stop).AnyContext();
 
                 // Stop waiting if the projection is stopped, has no running replica or awaits an operator's decision, or if it no longer
                 // needs the ID's last event.
-                if (stored.Halt != Halt.None || !progress.IsRunning || progress.AwaitsDecision || !progress.Slot.Needs(_id, last)) break;
+                if (registration.StopReason != StopReason.None || !progress.IsRunning || progress.AwaitsDecision
+                    || !progress.Subscription.Needs(_id, last))
+                    break;
 
                 // Also stop if the event is in a long-running batch of this process, whose handler may be awaiting this erasure.
-                if (RunningBatch.FindBlocked(router, stored.Name).Any(batch => batch.Contains(persistenceId, last))) break;
+                if (RunningBatch.FindBlocked(router, registration.Name).Any(batch => batch.Contains(persistenceId, last))) break;
                 await Task.Delay(s_pollInterval, Scheduler.Time, stop).AnyContext();
             }
         }
@@ -86,20 +81,21 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
         if (projections.Count == 0) return;
 
         // The tags of deleted events are unknown, so any projection may have handled them.
-        var (head, _) = await new StoreReader(part.NonUrgent).GetAsync(part.Keys.Head(_id), stop).AnyContext();
+        var (head, _) = await cluster.Reader.GetAsync(cluster.Keys.Head(_id), stop).AnyContext();
         var concerned = projections.Where(next => next.Last > 0 || DeletedEvents.AreIn(head)).Select(next => next.Stored);
-        WithoutCallback.UnionWith(concerned.Where(stored => stored.HandlesErasuresSince == 0).Select(stored => stored.Name));
+        WithoutCallback.UnionWith(
+            concerned.Where(registration => registration.HandlesErasuresSince == 0).Select(registration => registration.Name));
     }
 
     /// <summary>Gives the running projections another 15 seconds to pass their notices in the ID's owner.</summary>
-    public async Task WaitForNoticesAsync(JournalPart owner, CancellationToken stop)
+    public async Task WaitForNoticesAsync(JournalClusterClient owner, CancellationToken stop)
     {
         var startedAt = Scheduler.Time.GetTimestamp();
         foreach (var listed in await ProjectionRegistration.ListAsync(owner, stop).AnyContext())
         {
             while (await new RetainedEvents(owner, listed.Name).FindLastAsync(_id, stop, SlotKeys.NoticeLetter).AnyContext() != 0)
             {
-                var canPass = listed.Halt == Halt.None && listed.Name != _callingBatch?.Plan.Name
+                var canPass = listed.StopReason == StopReason.None && listed.Name != _callingBatch?.Projection.Name
                     && (await ProjectionProgress.ReadAsync(router, listed, stop).AnyContext()).IsRunning;
                 if (!canPass || Scheduler.Time.GetElapsedTime(startedAt) >= s_maxWait)
                 {
@@ -115,57 +111,64 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     /// <summary>
     /// Adds each projection that has not handled the ID's last event to <see cref="Overtaken"/>, and records a defect in its registration.
     /// </summary>
-    public async Task RecordOvertakenAsync(JournalPart part, CancellationToken stop)
+    public async Task RecordOvertakenAsync(JournalClusterClient cluster, CancellationToken stop)
     {
-        foreach (var (stored, last) in await FindLastOffsetsAsync(part, stop).AnyContext())
+        foreach (var (registration, last) in await FindLastOffsetsAsync(cluster, stop).AnyContext())
         {
             if (last == 0) continue;
-            var batches = stored.Name == _callingBatch?.Plan.Name ? [_callingBatch] : RunningBatch.FindBlocked(router, stored.Name);
+            var batches = registration.Name == _callingBatch?.Projection.Name
+                ? [_callingBatch]
+                : RunningBatch.FindBlocked(router, registration.Name);
             var holder = batches.FirstOrDefault(batch => batch.Contains(persistenceId, last));
 
             // A running batch that already holds the event can still handle it. Leave a marker, which becomes a defect only if that batch
             // fails. The batch can write the ID's data after the erasure has returned, which is harmless only if a callback for the notice
             // follows, or if a handler has asked for the erasure.
-            var isHarmless = _callingBatch is not null || stored.HandlesErasuresSince != 0;
-            if (isHarmless && holder is not null && await holder.TryMarkErasedAsync(part, persistenceId, last, stop).AnyContext()) continue;
-            if (!(await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot.Needs(_id, last)) continue;
-            Overtaken.Add(stored.Name);
+            var isHarmless = _callingBatch is not null || registration.HandlesErasuresSince != 0;
+            if (isHarmless && holder is not null && await holder.TryMarkErasedAsync(cluster, persistenceId, last, stop).AnyContext())
+                continue;
+            if (!(await ProjectionProgress.ReadAsync(router, registration, stop).AnyContext()).Subscription.Needs(_id, last)) continue;
+            Overtaken.Add(registration.Name);
             await ProjectionRegistration.ChangeAsync(
-                part, stored.Name, current => current with { Defects = current.Defects | Defects.MissedErasedEvents }, stop)
+                cluster, registration.Name, current =>
+                    current with { Defects = current.Defects | ReadModelDefects.MissedErasedEvents }, stop)
                 .AnyContext();
         }
     }
 
-    private static bool Matches(StoredEvent next, ProjectionRegistration stored) =>
-        stored.Slot.Tag is not { } tag || next.Tags.Contains(tag);
+    private static bool Matches(StoredEvent storedEvent, ProjectionRegistration registration) =>
+        registration.Subscription.Tag is not { } tag || storedEvent.Tags.Contains(tag);
 
     /// <summary>Returns each projection with the offset of the ID's last event that its query selects, or zero if there is none.</summary>
-    private async Task<List<(ProjectionRegistration Stored, long Last)>> FindLastOffsetsAsync(JournalPart part, CancellationToken stop)
+    private async Task<List<(ProjectionRegistration Stored, long Last)>> FindLastOffsetsAsync(
+        JournalClusterClient cluster, CancellationToken stop)
     {
-        var projections = await ProjectionRegistration.ListAsync(part, stop).AnyContext();
+        var projections = await ProjectionRegistration.ListAsync(cluster, stop).AnyContext();
         if (projections.Count == 0) return [];
         var sequenceNrs = new long[projections.Count];
-        await foreach (var page in new EventReader(new(part.NonUrgent), part.Keys).ReadAsync(_id, 1, long.MaxValue, stop).AnyContext())
-            foreach (var (i, stored) in projections.Index())
-                sequenceNrs[i] = page.FindLast(next => next.Corruption is null && Matches(next, stored))?.SequenceNr ?? sequenceNrs[i];
-        var offsets = await Task.WhenAll(projections.Select((stored, i) => FindOffsetAsync(stored, sequenceNrs[i], stop))).AnyContext();
+        await foreach (var page in new EventReader(cluster.Reader, cluster.Keys).ReadAsync(_id, 1, long.MaxValue, stop).AnyContext())
+            foreach (var (i, registration) in projections.Index())
+                sequenceNrs[i] = page.FindLast(
+                    storedEvent => storedEvent.Corruption is null && Matches(storedEvent, registration))?.SequenceNr ?? sequenceNrs[i];
+        var offsets = await Task.WhenAll(projections.Select((registration, i) => FindOffsetAsync(registration, sequenceNrs[i], stop)))
+            .AnyContext();
         return [.. projections.Zip(offsets)];
     }
 
     /// <summary>
     /// Returns an event's offset. If the actor has deleted the event, it searches the copies that are retained for the projection.
     /// </summary>
-    private async Task<long> FindOffsetAsync(ProjectionRegistration stored, long sequenceNr, CancellationToken stop)
+    private async Task<long> FindOffsetAsync(ProjectionRegistration registration, long sequenceNr, CancellationToken stop)
     {
-        var reader = new StoreReader(stored.Part.NonUrgent);
+        var reader = registration.Cluster.Reader;
         try
         {
             if (sequenceNr > 0 && await new EventReader(reader, router.Keys).FindOffsetAsync(_id, sequenceNr).AnyContext() is { } offset)
                 return offset;
-            var retained = new RetainedEvents(stored.Part, stored.Name);
+            var retained = new RetainedEvents(registration.Cluster, registration.Name);
             var last = await retained.FindLastAsync(_id, stop).AnyContext();
             var copies = await retained.ReadAsync(reader, SliceRange.All, last - 1, last, stop).AnyContext();
-            return copies.FindLast(found => !found.IsNotice && Matches(found.Event, stored)).Offset;
+            return copies.FindLast(found => !found.IsErasureNotice && Matches(found.Event, registration)).Offset;
         }
         catch (InvalidDataException)
         {

@@ -13,21 +13,22 @@ namespace ActorQuorum.Journals.Projections;
 internal sealed record AddedEvents(Func<string?, bool> HasTag, bool LacksDeletedEvents = false, RepairErasure? Repaired = null);
 
 /// <summary>The erasure with which the repair of a persistence ID began.</summary>
-/// <param name="Part">The cluster in which the ID awaits its import.</param>
+/// <param name="Cluster">The cluster in which the ID awaits its import.</param>
 /// <param name="ErasedAt">The revision at which the erasure ended.</param>
 /// <param name="HadTag">Whether an erased event may have had a tag, which the repair can remove. Null stands for all events.</param>
-internal sealed record RepairErasure(JournalPart Part, long ErasedAt, Func<string?, bool> HadTag)
+internal sealed record RepairErasure(JournalClusterClient Cluster, long ErasedAt, Func<string?, bool> HadTag)
 {
     public static async Task<RepairErasure> ReadAsync(IdLocation location, CancellationToken cancellationToken)
     {
-        var part = location.Part;
-        var reader = new StoreReader(part.NonUrgent);
-        var (head, _) = await reader.GetAsync(part.Keys.Head(location.Id), cancellationToken).AnyContext();
-        var (stored, _) = await reader.GetAsync(part.Keys.Repairs, cancellationToken).AnyContext();
+        var cluster = location.Cluster;
+        var reader = cluster.Reader;
+        var (head, _) = await reader.GetAsync(cluster.Keys.Head(location.Id), cancellationToken).AnyContext();
+        var (stored, _) = await reader.GetAsync(cluster.Keys.Repairs, cancellationToken).AnyContext();
 
         // A repair names only the ID's slice, and the cluster may have forgotten it.
-        var repairs = Repair.DecodeAll(part.Keys, (stored ?? new()).Value.Span).FindAll(next => next.Slice == Slices.Of(location.Id));
-        return new(part, (head ?? new()).ModRevision, tag => repairs.Count == 0 || repairs.Exists(next => next.MayHaveTag(tag)));
+        var repairs = Repair.DecodeAll(cluster.Keys, (stored ?? new()).Value.Span).FindAll(
+            repair => repair.Slice == Slices.Of(location.Id));
+        return new(cluster, (head ?? new()).ModRevision, tag => repairs.Count == 0 || repairs.Exists(repair => repair.MayHaveTag(tag)));
     }
 }
 
@@ -58,15 +59,16 @@ internal sealed class ImportGuard(JournalRouter router, ProjectionsOnImport choi
         List<string> undecided = [];
         foreach (var name in await _admin.ListNamesAsync(cancellationToken).AnyContext())
         {
-            var clusters = Array.FindAll(await _admin.ReadAsync(name, cancellationToken).AnyContext(), next => next.Slot.MaxKeptBytes > 0);
-            if (clusters.Length == 0) continue;
-            if (added.Any(events => events.LacksDeletedEvents && (events.Repaired is null || HasRemoved(clusters, events.Repaired))))
+            var registrations = Array.FindAll(
+                await _admin.ReadAsync(name, cancellationToken).AnyContext(), registration => registration.IsActive);
+            if (registrations.Length == 0) continue;
+            if (added.Any(events => events.LacksDeletedEvents && (events.Repaired is null || HasRemoved(registrations, events.Repaired))))
                 Incomplete.Add(name);
-            if (choice == ProjectionsOnImport.Deliver || !await HasReadAsync(clusters, cancellationToken).AnyContext()) continue;
-            var tag = clusters[0].Slot.Tag;
+            if (choice == ProjectionsOnImport.Deliver || !await HasReadAsync(registrations, cancellationToken).AnyContext()) continue;
+            var tag = registrations[0].Subscription.Tag;
             var received = added.Where(events => events.HasTag(tag) || events.Repaired?.HadTag(tag) == true).ToList();
             if (choice == ProjectionsOnImport.Reject && received.Exists(events => events.Repaired is null)) undecided.Add(name);
-            else if (received.Exists(events => choice == ProjectionsOnImport.Stop || !HasRemoved(clusters, events.Repaired!)))
+            else if (received.Exists(events => choice == ProjectionsOnImport.Stop || !HasRemoved(registrations, events.Repaired!)))
                 Stopped.Add(name);
         }
 
@@ -79,19 +81,21 @@ internal sealed class ImportGuard(JournalRouter router, ProjectionsOnImport choi
         }
 
         foreach (var name in Stopped) await _admin.StopForImportAsync(name, cancellationToken).AnyContext();
-        foreach (var name in Incomplete) await _admin.AddDefectAsync(name, Defects.LacksDeletedEvents, cancellationToken).AnyContext();
+        foreach (var name in Incomplete)
+            await _admin.AddDefectAsync(name, ReadModelDefects.LacksDeletedEvents, cancellationToken).AnyContext();
     }
 
     /// <summary>Whether the projection has had its callback since before the erasure ended, and so removes the ID's data.</summary>
-    private static bool HasRemoved(ProjectionRegistration[] clusters, RepairErasure repaired) => clusters.Any(stored =>
-        stored.Part.Name == repaired.Part.Name && stored.HandlesErasuresSince != 0 && stored.HandlesErasuresSince < repaired.ErasedAt);
+    private static bool HasRemoved(ProjectionRegistration[] registrations, RepairErasure repaired) => registrations.Any(registration =>
+        registration.Cluster.Name == repaired.Cluster.Name && registration.HandlesErasuresSince != 0
+            && registration.HandlesErasuresSince < repaired.ErasedAt);
 
-    private async Task<bool> HasReadAsync(ProjectionRegistration[] clusters, CancellationToken cancellationToken)
+    private async Task<bool> HasReadAsync(ProjectionRegistration[] registrations, CancellationToken cancellationToken)
     {
-        foreach (var stored in clusters)
+        foreach (var registration in registrations)
         {
-            var progress = await ProjectionProgress.ReadAsync(router, stored, cancellationToken).AnyContext();
-            if (progress.Slot.Positions.Exists(slices => slices.Offset != 0)) return true;
+            var progress = await ProjectionProgress.ReadAsync(router, registration, cancellationToken).AnyContext();
+            if (progress.Subscription.Positions.Exists(slices => slices.Offset != 0)) return true;
         }
 
         return false;

@@ -23,7 +23,7 @@ internal sealed class ProjectionWait(JournalRouter router, string name, string p
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         try
         {
-            await router.RunAsync(view => WaitAsync(view, stop.Token), stop.Token).AnyContext();
+            await router.RunAsync(topology => WaitAsync(topology, stop.Token), stop.Token).AnyContext();
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -37,21 +37,21 @@ internal sealed class ProjectionWait(JournalRouter router, string name, string p
     private QuorumException CreateUnknownError() =>
         new(QuorumError.Refused, $"the journal '{router.Keys.Prefix}' has no projection '{name}'. Check the name");
 
-    private async Task<bool> WaitAsync(JournalView view, CancellationToken stop)
+    private async Task<bool> WaitAsync(JournalTopology topology, CancellationToken stop)
     {
         // A cluster that has just lost the ID's slice does not have its newest events.
-        var chain = view.GetChain(_id);
-        var (share, _) = await chain[0].ReadShareAsync(chain[0].Unqueued, stop).AnyContext();
-        await router.ConfirmAsync(view, chain[0], share, stop).AnyContext();
-        foreach (var part in chain)
+        var owners = topology.GetOwnerHistory(_id);
+        var assignment = await owners[0].ReadAssignmentAsync(stop).AnyContext();
+        await router.ConfirmAsync(topology, owners[0], assignment, stop).AnyContext();
+        foreach (var cluster in owners)
         {
-            var stored = await ReadAsync(part, stop).AnyContext();
-            var last = await ProjectionProgress.ReadUnhandledAsync(stored, persistenceId, stop).LastOrDefaultAsync(stop).AnyContext();
+            var registration = await ReadAsync(cluster, stop).AnyContext();
+            var last = await ProjectionProgress.ReadUnhandledAsync(registration, persistenceId, stop).LastOrDefaultAsync(stop).AnyContext();
             var backoff = new Backoff(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(100));
-            while (stored.Slot.Needs(_id, last.Offset))
+            while (registration.Subscription.Needs(_id, last.Offset))
             {
                 await Task.Delay(backoff.Next(), Scheduler.Time, stop).AnyContext();
-                stored = await ReadAsync(part, stop).AnyContext();
+                registration = await ReadAsync(cluster, stop).AnyContext();
             }
         }
 
@@ -59,17 +59,19 @@ internal sealed class ProjectionWait(JournalRouter router, string name, string p
     }
 
     /// <summary>Returns the registration with the newest known positions. A new projection may still be registering.</summary>
-    private async Task<ProjectionRegistration> ReadAsync(JournalPart part, CancellationToken stop)
+    private async Task<ProjectionRegistration> ReadAsync(JournalClusterClient cluster, CancellationToken stop)
     {
-        var stored = await ProjectionRegistration.ReadAsync(part, name, stop).AnyContext();
-        for (var backoff = Backoff.Patient(); stored.Slot.MaxKeptBytes == 0;)
+        var registration = await ProjectionRegistration.ReadAsync(cluster, name, stop).AnyContext();
+        var backoff = Backoff.Patient();
+        while (!registration.IsActive)
         {
             _isUnregistered = true;
             await Task.Delay(backoff.Next(), Scheduler.Time, stop).AnyContext();
-            stored = await ProjectionRegistration.ReadAsync(part, name, stop).AnyContext();
+            registration = await ProjectionRegistration.ReadAsync(cluster, name, stop).AnyContext();
         }
 
         _isUnregistered = false;
-        return stored with { Slot = (await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot };
+        var progress = await ProjectionProgress.ReadAsync(router, registration, stop).AnyContext();
+        return registration with { Subscription = progress.Subscription };
     }
 }

@@ -21,8 +21,9 @@ internal sealed class CopiedOffsets(QuorumStore store, string offsetPrefix)
     {
         var keys = await store.RangeAsync(StoreRange.StartingWith(_prefix), cancellationToken: cancellationToken).AnyContext();
         var recorded = keys.Entries.SelectMany(key => $"{key.Value}".Split(' ')).Select(JournalPosition.Parse).OfType<JournalPosition>();
-        var copied = recorded.Aggregate(new List<JournalPosition> { JournalPosition.Start }, (all, next) => all.RaiseTo([next]));
-        return positions.Pair(copied).All(pair => positions.Clusters.All(next => pair.Own.GetOffset(next) <= pair.Other.GetOffset(next)));
+        var copied = recorded.Aggregate(new List<JournalPosition> { JournalPosition.Start }, (all, position) => all.RaiseTo([position]));
+        return positions.Pair(copied).All(
+            pair => positions.ClusterIndexes.All(next => pair.Own.GetOffset(next) <= pair.Other.GetOffset(next)));
     }
 
     /// <summary>Forgets the copies, because an operator moves the projection.</summary>

@@ -48,56 +48,58 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
     public List<JournalPosition> Positions { get; private set; }
 
     /// <summary>Claims the rows for the slices of <paramref name="copy"/>.</summary>
-    /// <param name="plan">The projection.</param>
+    /// <param name="projection">The projection.</param>
     /// <param name="offsetPrefix">The prefix of the copy's keys.</param>
     /// <param name="copy">The offsets in the key-value store, which the worker has just claimed.</param>
     /// <param name="isAccepted">Whether an operator has accepted the read model as it is, for all slices.</param>
     /// <param name="stop">Cancels the claim.</param>
     /// <exception cref="QuorumException">The read model cannot be brought up to date, so an operator must decide.</exception>
     public static async Task<DatabaseOffsets> ClaimAsync(
-        ProjectionPlan plan, string offsetPrefix, WorkerOffsets copy, bool isAccepted, CancellationToken stop)
+        ProjectionSettings projection, string offsetPrefix, WorkerOffsets copy, bool isAccepted, CancellationToken stop)
     {
-        var table = new OffsetTable(plan);
+        var table = new OffsetTable(projection);
         var rows = await table.ReadAsync(stop).AnyContext();
 
         // The read model may be empty, or it may have been written without the table so far.
         if (rows.Count == 0 && copy.HasAnyProgress && !isAccepted)
-            throw new QuorumException(QuorumError.Refused, plan.Remedies.NoDatabaseOffset);
+            throw new QuorumException(QuorumError.Refused, projection.Advice.NoDatabaseOffset);
         var slices = copy.Positions.Start.Slices;
         var own = await ClaimRowsAsync(table, rows, slices, isAccepted ? copy.Positions : [JournalPosition.Start], stop).AnyContext();
-        var record = new CopiedOffsets(plan.Store, offsetPrefix);
+        var record = new CopiedOffsets(projection.Store, offsetPrefix);
         var offsets = new DatabaseOffsets(table, copy, record, own);
         var rewound = FindRewound(offsets.Positions, copy.Positions);
         if (rewound.Count > 0 && !await record.CoverAsync(copy.Positions, stop).AnyContext())
         {
-            if (!isAccepted) throw new QuorumException(QuorumError.Refused, plan.Remedies.NoDatabaseOffset);
+            if (!isAccepted) throw new QuorumException(QuorumError.Refused, projection.Advice.NoDatabaseOffset);
             offsets.Positions = offsets.Positions.RaiseTo(copy.Positions).Merge();
             await table.TryReplaceAsync(own, offsets.ToRows(offsets.Positions), work: null, stop).AnyContext();
         }
         else if (rewound.Count > 0)
         {
-            if (!isAccepted && await HasDroppedAsync(plan, rewound, stop).AnyContext())
-                throw new QuorumException(QuorumError.Refused, plan.Remedies.DatabaseTooOld);
-            await new ReplayMark(plan.Store, offsetPrefix).RaiseAsync(copy.Positions, stop).AnyContext();
+            if (!isAccepted && await HasDroppedAsync(projection, rewound, stop).AnyContext())
+                throw new QuorumException(QuorumError.Refused, projection.Advice.DatabaseTooOld);
+            await new ReplayMark(projection.Store, offsetPrefix).RaiseAsync(copy.Positions, stop).AnyContext();
         }
 
         await offsets.CopyAsync(stop).AnyContext();
-        if (rewound.Count > 0 && !isAccepted) await RetainAgainAsync(plan, rewound, stop).AnyContext();
+        if (rewound.Count > 0 && !isAccepted) await RetainAgainAsync(projection, rewound, stop).AnyContext();
         return offsets;
     }
 
-    /// <summary>Sets one position for all slices, unless <paramref name="isStillOrdered"/> returns false.</summary>
+    /// <summary>Sets one position for all slices, unless <paramref name="isStillRequested"/> returns false.</summary>
     /// <remarks>
-    /// The order is checked after the rows are read, so a replica that was paused cannot rewind the workers that have started since.
+    /// The operator's request is checked after the rows are read, so a replica that was paused cannot rewind the workers that have started
+    /// since.
     /// </remarks>
     public static async Task ReplaceAsync(
-        ProjectionPlan plan, string offsetPrefix, JournalPosition target, Func<Task<bool>> isStillOrdered, CancellationToken stop)
+        ProjectionSettings projection, string offsetPrefix, JournalPosition target, Func<Task<bool>> isStillRequested,
+        CancellationToken stop)
     {
-        var table = new OffsetTable(plan);
+        var table = new OffsetTable(projection);
         var rows = await table.ReadAsync(stop).AnyContext();
-        if (!await isStillOrdered().AnyContext()) return;
+        if (!await isStillRequested().AnyContext()) return;
         await table.TryReplaceAsync(rows, [new(target, Owner: 0)], work: null, stop).AnyContext();
-        await new CopiedOffsets(plan.Store, offsetPrefix).ClearAsync(stop).AnyContext();
+        await new CopiedOffsets(projection.Store, offsetPrefix).ClearAsync(stop).AnyContext();
     }
 
     public async Task<bool> TryCommitAsync(
@@ -136,7 +138,7 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
         var others = positions.Restrict(0, slices.First - 1).Concat(positions.Restrict(slices.Last + 1, SliceRange.Count));
         try
         {
-            await table.TryReplaceAsync(overlapping, [.. own, .. others.Select(next => new OffsetRow(next, Owner: 0))], work: null, stop)
+            await table.TryReplaceAsync(overlapping, [.. own, .. others.Select(other => new OffsetRow(other, Owner: 0))], work: null, stop)
                 .AnyContext();
             return own;
         }
@@ -152,38 +154,40 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
     private static List<Rewind> FindRewound(List<JournalPosition> rows, List<JournalPosition> copy) =>
     [
         .. from pair in rows.Pair(copy)
-           from cluster in copy.Clusters
+           from cluster in copy.ClusterIndexes
            where pair.Own.GetOffset(cluster) < pair.Other.GetOffset(cluster)
            select new Rewind(cluster, pair.Own.Slices, pair.Own.GetOffset(cluster)),
     ];
 
-    private static async Task<bool> HasDroppedAsync(ProjectionPlan plan, List<Rewind> rewound, CancellationToken stop)
+    private static async Task<bool> HasDroppedAsync(ProjectionSettings projection, List<Rewind> rewound, CancellationToken stop)
     {
-        var clusters = await new ProjectionAdmin(plan.Journal).ReadAsync(plan.Name, stop).AnyContext();
-        return rewound.Exists(next =>
-            clusters[next.Cluster].Counters.Dropped.HasAnyAfter(next.Offset, next.Slices.First, next.Slices.Last));
+        var registrations = await new ProjectionAdmin(projection.Journal).ReadAsync(projection.Name, stop).AnyContext();
+        return rewound.Exists(rewind =>
+            registrations[rewind.ClusterIndex].Counters.Dropped.HasAnyAfter(rewind.Offset, rewind.Slices.First, rewind.Slices.Last));
     }
 
     /// <summary>
     /// Makes the clusters retain deleted events from the rewound offsets on, and records a gap if one was dropped since the first check.
     /// </summary>
-    private static async Task RetainAgainAsync(ProjectionPlan plan, List<Rewind> rewound, CancellationToken stop)
+    private static async Task RetainAgainAsync(ProjectionSettings projection, List<Rewind> rewound, CancellationToken stop)
     {
-        var parts = plan.Journal.Current!.Parts;
-        foreach (var inCluster in rewound.GroupBy(next => next.Cluster))
+        var clusters = projection.Journal.Topology!.Clusters;
+        foreach (var inCluster in rewound.GroupBy(rewind => rewind.ClusterIndex))
         {
-            var lowest = inCluster.Min(next => next.Offset);
-            await ProjectionRegistration.ChangeAsync(parts[inCluster.Key], plan.Name, Lower, stop).AnyContext();
+            var lowest = inCluster.Min(rewind => rewind.Offset);
+            await ProjectionRegistration.ChangeAsync(clusters[inCluster.Key], projection.Name, Lower, stop).AnyContext();
 
-            ProjectionRegistration Lower(ProjectionRegistration stored)
+            ProjectionRegistration Lower(ProjectionRegistration registration)
             {
-                var positions = stored.Slot.Positions.ConvertAll(next => next with { Offset = Math.Min(next.Offset, lowest) });
-                return stored with { Slot = stored.Slot with { Positions = positions } };
+                var positions = registration.Subscription.Positions.ConvertAll(
+                    position => position with { Offset = Math.Min(position.Offset, lowest) });
+                return registration with { Subscription = registration.Subscription with { Positions = positions } };
             }
         }
 
-        if (await HasDroppedAsync(plan, rewound, stop).AnyContext())
-            await ProjectionRegistration.ChangeAsync(parts[0], plan.Name, stored => stored with { AcceptedLosses = -1 }, stop).AnyContext();
+        if (await HasDroppedAsync(projection, rewound, stop).AnyContext())
+            await ProjectionRegistration.ChangeAsync(
+                clusters[0], projection.Name, registration => registration with { AcceptedLosses = -1 }, stop).AnyContext();
     }
 
     private List<OffsetRow> ToRows(List<JournalPosition> positions) => positions.ConvertAll(position => new OffsetRow(position, _owner));
@@ -197,5 +201,5 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
     }
 
     /// <summary>The offset to which a restore of the database has returned some slices in one cluster.</summary>
-    private sealed record Rewind(int Cluster, SliceRange Slices, long Offset);
+    private sealed record Rewind(int ClusterIndex, SliceRange Slices, long Offset);
 }

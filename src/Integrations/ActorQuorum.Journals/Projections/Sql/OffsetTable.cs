@@ -16,7 +16,7 @@ internal sealed record OffsetRow(JournalPosition Position, long Owner);
 /// The statements are standard SQL without parameters, because providers disagree on how to name a parameter. That is safe because the
 /// values are only numbers, positions, and names that are limited to letters, digits, dots, hyphens and underscores.
 /// </remarks>
-internal sealed class OffsetTable(ProjectionPlan plan)
+internal sealed class OffsetTable(ProjectionSettings projection)
 {
     public const string Name = "actorquorum_offsets";
 
@@ -26,13 +26,13 @@ internal sealed class OffsetTable(ProjectionPlan plan)
             primary key (projection, first_slice))
         """;
 
-    private readonly string _projection = $"{plan.Journal.Keys.Prefix}/{plan.Name}";
+    private readonly string _projection = $"{projection.Journal.Keys.Prefix}/{projection.Name}";
 
     /// <summary>Returns the rows in the order of their slices, and creates the table if it is missing.</summary>
     /// <exception cref="InvalidDataException">The rows are corrupt.</exception>
     public async Task<List<OffsetRow>> ReadAsync(CancellationToken cancellationToken)
     {
-        await using var connection = await plan.Database!.OpenConnectionAsync(cancellationToken).AnyContext();
+        await using var connection = await projection.Database!.OpenConnectionAsync(cancellationToken).AnyContext();
         try
         {
             return await SelectAsync(connection, cancellationToken).AnyContext();
@@ -65,7 +65,7 @@ internal sealed class OffsetTable(ProjectionPlan plan)
     public async Task<bool> TryReplaceAsync(
         List<OffsetRow> oldRows, List<OffsetRow> newRows, Func<DbTransaction, Task<bool>>? work, CancellationToken cancellationToken)
     {
-        await using var connection = await plan.Database!.OpenConnectionAsync(cancellationToken).AnyContext();
+        await using var connection = await projection.Database!.OpenConnectionAsync(cancellationToken).AnyContext();
         await using var transaction = await connection.BeginTransactionAsync(cancellationToken).AnyContext();
         if (work is not null && !await work(transaction).AnyContext()) return false;
         foreach (var statement in GetStatements(oldRows, newRows))
@@ -104,7 +104,8 @@ internal sealed class OffsetTable(ProjectionPlan plan)
     }
 
     private InvalidDataException CreateCorruptError() => new(
-        $"The rows for '{_projection}' in the table {Name} are corrupt. Delete them, and set a position with `{plan.Remedies.Command}`.");
+        $"The rows for '{_projection}' in the table {Name} are corrupt. "
+        + $"Delete them, and set a position with `{projection.Advice.Command}`.");
 
     /// <summary>Returns statements that must each affect exactly one row.</summary>
     private IEnumerable<string> GetStatements(List<OffsetRow> oldRows, List<OffsetRow> newRows)

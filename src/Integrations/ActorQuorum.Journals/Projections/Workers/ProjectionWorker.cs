@@ -12,24 +12,13 @@ namespace ActorQuorum.Journals.Projections;
 /// from them, and passes the events to the handler through a <see cref="BatchRunner"/>. After any error, it backs off and restarts from the
 /// stored offsets, so it never misses an event.
 /// </summary>
-/// <remarks>
-/// Terms:
-/// <list type="bullet">
-/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
-/// <item>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
-/// projection still needs.</item>
-/// <item>An erasure permanently removes all data of a persistence ID, and an import adds the events of an export file to the
-/// journal.</item>
-/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
-/// </list>
-/// </remarks>
-internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix, SliceRange slices)
+internal sealed class ProjectionWorker(ProjectionSettings projection, string offsetPrefix, SliceRange slices)
 {
     /// <summary>Each page costs a read of the registration, so a worker that is behind reads several small batches at once.</summary>
     private const int MinPageEvents = 256;
 
-    private readonly Backoff _backoff = new(plan.MinBackoff, plan.MaxBackoff);
-    private readonly LostOffsets _lostOffsets = new(plan.Journal);
+    private readonly Backoff _backoff = new(projection.MinBackoff, projection.MaxBackoff);
+    private readonly LostOffsets _lostOffsets = new(projection.Journal);
 
     /// <summary>The offsets of the events that an operator has chosen to skip, by cluster name.</summary>
     private readonly ConcurrentDictionary<string, IReadOnlyList<long>> _skipped = [];
@@ -55,14 +44,20 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     /// <summary>False until the first read has shown how far behind the worker is.</summary>
     public bool KnowsLag { get; private set; }
 
-    public TimeSpan Lag =>
-        Volatile.Read(ref _behindSince) is not 0 and var since ? new(Math.Max(0, Scheduler.UtcNow.Ticks - since)) : TimeSpan.Zero;
+    public TimeSpan Lag
+    {
+        get
+        {
+            var since = Volatile.Read(ref _behindSince);
+            return since == 0 ? TimeSpan.Zero : new(Math.Max(0, Scheduler.UtcNow.Ticks - since));
+        }
+    }
 
     /// <summary>Whether the worker is still making progress through the backlog that existed when it started, as in a rebuild.</summary>
     public bool IsCatchingUp =>
-        !_hasCaughtUp && Problem is null && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _progressedAt)) <= plan.MaxLag;
+        !_hasCaughtUp && Problem is null && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _progressedAt)) <= projection.MaxLag;
 
-    private BatchRunner Runner => field ??= new(plan, slices) { TimedOut = Report };
+    private BatchRunner Runner => field ??= new(projection, slices) { TimedOut = Report };
 
     /// <summary>Handles events until it is stopped.</summary>
     /// <param name="stop">Stops the worker after the current batch.</param>
@@ -93,12 +88,12 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         }
 
         // Use a new token, because an aborted batch has cancelled both of the others.
-        using var timeout = new CancellationTokenSource(plan.Store.Leases.LeaveTimeout, Scheduler.Time);
+        using var timeout = new CancellationTokenSource(projection.Store.Leases.LeaveTimeout, Scheduler.Time);
         await Runner.Running.ResolveMarkersAsync(isDropping: true, timeout.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private static string Describe(FoundEvent found) =>
-        (found.IsNotice ? "the erasure" : FormattableString.Invariant($"event {found.Event.SequenceNr}"))
+        (found.IsErasureNotice ? "the erasure" : FormattableString.Invariant($"event {found.Event.SequenceNr}"))
         + $" of '{found.PersistenceId}', at the offset {found.OffsetText}";
 
     private void Report(Exception error)
@@ -117,18 +112,18 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         Problem = _batch.Count == 0 && error is QuorumException
             ? problem
             : problem with { StoredText = $"{storedSubject}: {error.GetType().Name}. See the application's log." };
-        plan.Failed?.Invoke(Problem);
+        projection.Failed?.Invoke(Problem);
     }
 
     private async Task WorkAsync(CancellationToken stop, CancellationToken abort)
     {
         // Do not cancel the claim on stop. An abandoned claim could still be applied later, and would then take the offsets away from this
         // worker's successor.
-        var stored = await WorkerOffsets.ClaimAsync(plan.Store, offsetPrefix, slices, abort).AnyContext();
-        IWorkerOffsets offsets = plan.Database is null
+        var stored = await WorkerOffsets.ClaimAsync(projection.Store, offsetPrefix, slices, abort).AnyContext();
+        IWorkerOffsets offsets = projection.Database is null
             ? stored
-            : await DatabaseOffsets.ClaimAsync(plan, offsetPrefix, stored, isAccepted: false, abort).AnyContext();
-        _replayMark = await new ReplayMark(plan.Store, offsetPrefix).ReadAsync(stop).AnyContext();
+            : await DatabaseOffsets.ClaimAsync(projection, offsetPrefix, stored, isAccepted: false, abort).AnyContext();
+        _replayMark = await new ReplayMark(projection.Store, offsetPrefix).ReadAsync(stop).AnyContext();
         try
         {
             await ReadAsync(offsets, stop, abort).AnyContext();
@@ -141,15 +136,15 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
 
     private async Task ReadAsync(IWorkerOffsets offsets, CancellationToken stop, CancellationToken abort)
     {
-        var queries = new SlicedQueries(plan.Journal, IsLive: true)
+        var queries = new MultiClusterQueries(projection.Journal, IsLive: true)
         {
-            Slices = slices, ReportsCatchingUp = true, PageEvents = Math.Max(plan.BatchSize, MinPageEvents),
-            ReadRetainedEvents = ReadRetainedAsync, ChangeSeen = StartLag, Wake = plan.Wake, ReadsAhead = true,
+            Slices = slices, ReportsCatchingUp = true, PageEvents = Math.Max(projection.BatchSize, MinPageEvents),
+            ReadRetainedEvents = ReadRetainedAsync, ChangeSeen = StartLag, Wake = projection.Wake, ReadsAhead = true,
         };
         HashSet<(int Cluster, int Era)> checkedEras = [];
         try
         {
-            await foreach (var page in queries.ByTagAsync(plan.Tag, offsets.Positions.Start, stop).AnyContext())
+            await foreach (var page in queries.ByTagAsync(projection.Tag, offsets.Positions.Start, stop).AnyContext())
             {
                 List<FoundEvent> events = [.. page];
                 if (events.Count == 0)
@@ -163,9 +158,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
                 // cluster and era (the offsets between two restores, identified by a marker within the offset).
                 foreach (var found in offsets.Positions.Count > 1 ? events : [])
                 {
-                    if (checkedEras.Add((found.Cluster, Epoch.GetMarker(found.Offset)))
-                        && await _lostOffsets.FindAsync(offsets.Positions, found.Cluster, stop).AnyContext() is { } loss)
-                        throw new UnknownOffsetException(loss.Message, loss.Offset, resumeOffset: 0) { Cluster = found.Cluster };
+                    if (checkedEras.Add((found.ClusterIndex, Epoch.GetMarker(found.Offset)))
+                        && await _lostOffsets.FindAsync(offsets.Positions, found.ClusterIndex, stop).AnyContext() is { } loss)
+                        throw new UnknownOffsetException(loss.Message, loss.Offset, resumeOffset: 0) { Cluster = found.ClusterIndex };
                 }
 
                 await HandleAsync(offsets, events, stop, abort).AnyContext();
@@ -175,13 +170,13 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         {
             // The query's own offset is lost, but it can be ahead of the stored offsets. Only a lost stored offset needs an operator.
             // Otherwise the worker simply restarts from the stored offsets.
-            if (plan.ContinuesAfterRestore)
+            if (projection.ContinuesAfterRestore)
                 await _lostOffsets.RewindAsync(offsets, unknown.Cluster, isKnownRestore: true, stop).AnyContext();
             if (await _lostOffsets.FindAsync(offsets.Positions, unknown.Cluster, stop).AnyContext() is { } loss)
-                throw new QuorumException(QuorumError.Refused, plan.Remedies.UnknownOffsets, loss);
+                throw new QuorumException(QuorumError.Refused, projection.Advice.UnknownOffsets, loss);
 
             // A restart cannot help if the offsets name more clusters than the journal has.
-            if (offsets.Positions.Start.Offsets.Length > plan.Journal.Current!.Parts.Length) throw;
+            if (offsets.Positions.Start.Offsets.Length > projection.Journal.Topology!.Clusters.Length) throw;
         }
     }
 
@@ -206,8 +201,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             // A notice is a batch by itself, and a batch is either a replay or not.
             var first = events[done];
             var isReplay = _replayMark.HavePassed(first);
-            var others = events.Skip(done + 1).Take(first.IsNotice ? 0 : Runner.Size - 1);
-            List<FoundEvent> next = [first, .. others.TakeWhile(found => !found.IsNotice && _replayMark.HavePassed(found) == isReplay)];
+            var others = events.Skip(done + 1).Take(first.IsErasureNotice ? 0 : Runner.Size - 1);
+            List<FoundEvent> next =
+                [first, .. others.TakeWhile(found => !found.IsErasureNotice && _replayMark.HavePassed(found) == isReplay)];
             Volatile.Write(ref _behindSince, Math.Clamp(next[0].Event.Timestamp, 1, Scheduler.UtcNow.Ticks));
             KnowsLag = true;
 
@@ -226,21 +222,23 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     }
 
     private bool IsSkipped(FoundEvent found) =>
-        _skipped.TryGetValue(plan.Journal.Current!.Parts[found.Cluster].Name, out var offsets) && offsets.Contains(found.Offset);
+        _skipped.TryGetValue(projection.Journal.Topology!.Clusters[found.ClusterIndex].Name, out var offsets) && offsets.Contains(
+            found.Offset);
 
     /// <summary>Checks that the projection may still run, and returns the deleted events and notices that are retained for it.</summary>
     /// <remarks>
     /// This check keeps imported events from reaching a projection that the import has stopped: the import marks the registration before it
     /// stores any events, and the query calls this method after it has read each page.
     /// </remarks>
-    private async Task<List<FoundEvent>> ReadRetainedAsync(JournalPart part, long after, long last, CancellationToken stop)
+    private async Task<List<FoundEvent>> ReadRetainedAsync(JournalClusterClient cluster, long after, long last, CancellationToken stop)
     {
-        var reader = new StoreReader(part.NonUrgent, waitsForQuorum: true);
-        var stored = await ProjectionRegistration.ReadAsync(part, reader, plan.Name, stop).AnyContext();
-        if (stored.HasOrder || stored.HasOtherQueryThan(plan.Tag) || plan.Remedies.FindHalt(stored) is not null)
+        var reader = new StoreReader(cluster.Store, waitsForQuorum: true);
+        var registration = await ProjectionRegistration.ReadAsync(cluster, reader, projection.Name, stop).AnyContext();
+        if (registration.HasResumeRequest || registration.HasOtherQueryThan(projection.Tag)
+            || projection.Advice.DescribeStop(registration) is not null)
             throw new WorkerReplacedException();
-        _skipped[part.Name] = stored.Skipped;
-        if (stored.Counters.KeptBytes == 0) return [];
-        return await new RetainedEvents(part, plan.Name).ReadAsync(reader, slices, after, last, stop).AnyContext();
+        _skipped[cluster.Name] = registration.Skipped;
+        if (registration.Counters.KeptBytes == 0) return [];
+        return await new RetainedEvents(cluster, projection.Name).ReadAsync(reader, slices, after, last, stop).AnyContext();
     }
 }

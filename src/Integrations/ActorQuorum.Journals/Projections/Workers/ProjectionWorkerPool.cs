@@ -6,9 +6,9 @@ namespace ActorQuorum.Journals.Projections;
 /// Starts and stops the projection workers of one process, for <see cref="ProjectionProcess"/>. Only one task at a time may change the
 /// pool, but any thread can read <see cref="Workers"/>.
 /// </summary>
-/// <param name="plan">The projection.</param>
+/// <param name="projection">The projection.</param>
 /// <param name="onEnded">Called when a worker has stopped.</param>
-internal sealed class ProjectionWorkerPool(ProjectionPlan plan, Action onEnded)
+internal sealed class ProjectionWorkerPool(ProjectionSettings projection, Action onEnded)
 {
     private readonly List<WorkerHandle> _handles = [];
 
@@ -20,7 +20,7 @@ internal sealed class ProjectionWorkerPool(ProjectionPlan plan, Action onEnded)
     /// <summary>Starts a worker. Cancelling <paramref name="lost"/>, which signals the loss of the lease, aborts its batch.</summary>
     public void Start(string offsetPrefix, SliceRange slices, long lease, Func<bool> mustRestart, CancellationToken lost)
     {
-        var worker = new ProjectionWorker(plan with { Lease = lease }, offsetPrefix, slices) { MustRestart = mustRestart };
+        var worker = new ProjectionWorker(projection with { Lease = lease }, offsetPrefix, slices) { MustRestart = mustRestart };
         var handle = new WorkerHandle(slices, worker, new(Scheduler.ContinueLater), new(Scheduler.ContinueLater));
         _handles.Add(handle);
         Workers = [.. Workers, worker];
@@ -48,7 +48,8 @@ internal sealed class ProjectionWorkerPool(ProjectionPlan plan, Action onEnded)
         var working = Scheduler.Run(() => handle.Worker.RunAsync(stop.Token, abort.Token));
         await Task.WhenAny(working, handle.StopRequested.Task).AnyContext();
         await stop.SignalAsync().AnyContext();
-        await working.WaitAsync(ProjectionPlan.StopGracePeriod, Scheduler.Time, lost).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await working.WaitAsync(ProjectionSettings.StopGracePeriod, Scheduler.Time, lost)
+            .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         await abort.SignalAsync().AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         await working.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         handle.Ended.SetResult();

@@ -56,12 +56,12 @@ internal sealed class FakeJournal(Random random, int level = FeatureLevel.Curren
             return;
         }
 
-        var (view, name) = (await ConnectToAll().Journal.RequireAllAsync(default), KeyName.Of(id));
-        foreach (var part in view.GetChain(name).Reverse())
+        var (topology, name) = (await ConnectToAll().Journal.RequireAllAsync(default), KeyName.Of(id));
+        foreach (var cluster in topology.GetOwnerHistory(name).Reverse())
         {
-            var step = new DeleteEventsStep(name, CreatedAt: 0, to) { RequiresOwnership = part == view.GetOwner(name) };
+            var step = new DeleteEventsStep(name, CreatedAt: 0, to) { RequiresOwnership = cluster == topology.GetOwner(name) };
             var deleter = new EventDeleter(
-                part.NonUrgent, part.Keys, (batch, trim) => part.ChangeAsync(step with { Batch = batch, Trim = trim }, default));
+                cluster.Store, cluster.Keys, (batch, trim) => cluster.ChangeAsync(step with { Batch = batch, Trim = trim }, default));
             await deleter.DeleteAsync(name, to, default);
         }
     }

@@ -30,11 +30,11 @@ internal static class JournalTools
 
     public static async Task SettleAsync(this PluginProcess process)
     {
-        foreach (var router in process.Routers) await new RecordMover(router).SettleAsync(default);
+        foreach (var router in process.Routers) await new IdRecordMover(router).CompleteMovesAsync(default);
     }
 
     public static Task<List<FoundEvent>> QueryAsync(this PluginProcess process, string? tag = null) =>
-        new SlicedQueries(process.Journal, IsLive: false).ByTagAsync(tag, JournalPosition.Start).ListAsync();
+        new MultiClusterQueries(process.Journal, IsLive: false).ByTagAsync(tag, JournalPosition.Start).ListAsync();
 
     public static async Task<List<T>> ListAsync<T>(this IAsyncEnumerable<IEnumerable<T>> pages)
     {

@@ -38,8 +38,9 @@ internal sealed class ListActor(PluginProcess process, string id)
         }
 
         var recovery = await IdRecovery.BeginAsync(process.Journal, Incarnation, default);
-        if (from > recovery.Head) return this;
-        await foreach (var page in recovery.ReplayAsync(from, recovery.Head, default)) State = [.. State, .. page.Select(GetSerial)];
+        if (from > recovery.HighestSequenceNr) return this;
+        await foreach (var page in recovery.ReplayAsync(from, recovery.HighestSequenceNr, default))
+            State = [.. State, .. page.Select(GetSerial)];
         return this;
     }
 

@@ -46,12 +46,12 @@ public abstract class ActorsFixture
     /// <summary>Deletes events in the first cluster after a move, as a plugin did whose new cluster was below feature level 10.</summary>
     private protected async Task DeleteWithMarkersAsync(long to)
     {
-        var (view, id) = (await Connect().Journal.RequireAllAsync(default), KeyName.Of(Id));
-        var former = view.Parts[0];
-        await DeleteMarkers.WriteAsync(view, former, id, default);
+        var (topology, id) = (await Connect().Journal.RequireAllAsync(default), KeyName.Of(Id));
+        var former = topology.Clusters[0];
+        await DeleteMarkers.WriteAsync(topology, former, id, default);
         var step = new DeleteEventsStep(id, Rig["first"].Get(former.Keys.Head(id))!.CreateRevision, to);
         await new EventDeleter(
-                former.NonUrgent, former.Keys, (batch, trim) => former.ChangeAsync(step with { Batch = batch, Trim = trim }, default))
+                former.Store, former.Keys, (batch, trim) => former.ChangeAsync(step with { Batch = batch, Trim = trim }, default))
             .DeleteAsync(id, to, default);
     }
 }

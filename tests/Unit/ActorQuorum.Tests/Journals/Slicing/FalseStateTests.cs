@@ -27,7 +27,7 @@ public sealed class FalseStateTests : ActorsFixture
         await Connect().EraseAsync(Id, default);
         await (await PersistAsync()).PersistAsync([3, 4, 5]);
 
-        await FailAsync(recovery.ReplayAsync(1, recovery.Head, default).ToListAsync().AsTask());
+        await FailAsync(recovery.ReplayAsync(1, recovery.HighestSequenceNr, default).ToListAsync().AsTask());
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public sealed class FalseStateTests : ActorsFixture
         await (await PersistAsync()).SnapshotAsync(keptEvents: null);
         await DeleteWithMarkersAsync(to: 1);
         KnowRecords(true);
-        await new RecordMover(Connect().Journal).SettleAsync(default);
+        await new IdRecordMover(Connect().Journal).CompleteMovesAsync(default);
 
         await RestoreAllAsync("b", backup);
 
@@ -122,7 +122,7 @@ public sealed class FalseStateTests : ActorsFixture
         await GrowAsync();
         await PersistAsync(2, 3);
         var place = await IdLocation.FindAsync(Connect().Journal, KeyName.Of(Id), isUrgent: false, default);
-        await place.Part.ChangeAsync(new DeleteEventsStep(place.Id, place.Record.CreatedAt, To: 2), default);
+        await place.Cluster.ChangeAsync(new DeleteEventsStep(place.Id, place.Record.CreatedAt, To: 2), default);
 
         StopFirst();
 
@@ -173,7 +173,7 @@ public sealed class FalseStateTests : ActorsFixture
         if (hasOtherSnapshots) await (await SimulatedActor.RecoverAsync(Connect(), "other")).SnapshotAsync(keptEvents: null);
         await GrowAsync();
         KnowRecords(true);
-        await new RecordMover(Connect().Snapshots.Router).SettleAsync(default);
+        await new IdRecordMover(Connect().Snapshots.Router).CompleteMovesAsync(default);
 
         await RestoreAllAsync("first", backup);
 

@@ -210,7 +210,7 @@ public sealed class GrowthTests
         var entries = SharedIndexEntry.Decode(shared.Key.Span, shared.Value.Memory, epoch: 0, shared.CreateRevision);
         await store.PutAsync(shared.Key, SharedIndexEntry.Encode([entries[0]], new()));
 
-        await new OrphanedIndexEntryEraser(process.Router.Current!.Parts[0], KeyName.Of("nobody")).EraseAsync(long.MaxValue, default);
+        await new OrphanedIndexEntryEraser(process.Router.Topology!.Clusters[0], KeyName.Of("nobody")).EraseAsync(long.MaxValue, default);
 
         var renamed = (await store.RangeAsync(index)).Entries.Single();
         renamed.Key.Span[^(1 + sizeof(long))].ShouldBe((byte)'a');

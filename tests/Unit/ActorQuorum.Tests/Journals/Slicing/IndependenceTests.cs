@@ -93,7 +93,7 @@ public sealed class IndependenceTests(ITestOutputHelper output) : ActorsFixture
         await actor.PersistAsync([1, 2, 3, 4]);
 
         Rig["first"].Level = Rig["b"].Level = FeatureLevel.Current;
-        await new RecordMover(Connect().Journal).SettleAsync(default);
+        await new IdRecordMover(Connect().Journal).CompleteMovesAsync(default);
         await actor.PersistAsync([1, 2, 3, 4, 5]);
 
         (await RecoverAsync()).ShouldBe([1, 2, 3, 4, 5]);
@@ -128,7 +128,8 @@ public sealed class IndependenceTests(ITestOutputHelper output) : ActorsFixture
         await new JournalGrowth(new(new(named), Keys[0]) { AcceptsAnyMap = true }).AcceptAsync("b", "moved", default);
 
         await FailAsync(running.WriteAsync(Id, 2));
-        await Eventually.ShouldBeAsync(() => running.Router.Current!.Parts[1].Cluster.Endpoints == "moved", "the program has the new map");
+        await Eventually.ShouldBeAsync(
+            () => running.Router.Topology!.Clusters[1].MapEntry.Endpoints == "moved", "the program has the new map");
         await running.WriteAsync(Id, 2);
     }
 

@@ -29,7 +29,7 @@ public sealed class OutageCircuitBreakerTests : VirtualTimeTests
         for (var attempt = 0; attempt < 10; attempt++)
         {
             RecoverAsync(cluster).IsFaulted.ShouldBe(failsEarly);
-            cluster.NonUrgent.Gateway.QueryAsync(default, default, default).IsCompleted.ShouldBeFalse("other reads must be sent");
+            cluster.Store.Gateway.QueryAsync(default, default, default).IsCompleted.ShouldBeFalse("other reads must be sent");
             await PassAsync(0.1);
         }
 
@@ -50,7 +50,7 @@ public sealed class OutageCircuitBreakerTests : VirtualTimeTests
         var cluster = Connect(hasClusters: true);
         _responseSeconds = responseSeconds;
         var recoveries = Enumerable.Range(0, 40).Select(_ => RecoverAsync(cluster)).ToList();
-        var writes = Enumerable.Range(0, 40).Select(_ => cluster.Urgent.Gateway.ProposeAsync(default, default)).ToList();
+        var writes = Enumerable.Range(0, 40).Select(_ => cluster.UrgentStore.Gateway.ProposeAsync(default, default)).ToList();
         _responseSeconds = 0.01;
         for (var second = 0; second <= responseSeconds; second++)
         {
@@ -62,9 +62,10 @@ public sealed class OutageCircuitBreakerTests : VirtualTimeTests
         writes.Count(write => write.IsCompletedSuccessfully).ShouldBe(40);
     });
 
-    private static Task<CommandResult> RecoverAsync(JournalPart cluster) => cluster.Urgent.Gateway.QueryAsync(default, default, default);
+    private static Task<CommandResult> RecoverAsync(JournalClusterClient cluster) =>
+        cluster.UrgentStore.Gateway.QueryAsync(default, default, default);
 
-    private JournalPart Connect(bool hasClusters)
+    private JournalClusterClient Connect(bool hasClusters)
     {
         var links = new ClusterConnections(new Dictionary<string, QuorumStore> { ["first"] = new(new StubGateway(RespondAsync)) });
         return new(new(links, new("j")), new(1, "first", ""), hasClusters, _ => Task.CompletedTask, () => _endpointLookups++);

@@ -235,7 +235,7 @@ public sealed class TrueStateTests : ActorsFixture
         await Rig.Start().DeleteAsync(Id, 2);
         await predecessor.PersistAsync([1, 2, 3, 4]);
 
-        (await recovery.ReplayAsync(3, recovery.Head, default).SelectMany(page => page).SingleAsync()).SequenceNr.ShouldBe(3);
+        (await recovery.ReplayAsync(3, recovery.HighestSequenceNr, default).SelectMany(page => page).SingleAsync()).SequenceNr.ShouldBe(3);
     }
 
     [Fact]

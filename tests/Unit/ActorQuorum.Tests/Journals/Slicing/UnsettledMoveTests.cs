@@ -49,7 +49,7 @@ public sealed class UnsettledMoveTests : ActorsFixture
         (await RecoverAsync()).ShouldBe([2, 3]);
 
         Rig["b"].Level = FeatureLevel.Current;
-        await new RecordMover(Connect().Journal).SettleAsync(default);
+        await new IdRecordMover(Connect().Journal).CompleteMovesAsync(default);
         (await RecoverAsync()).ShouldBe([2, 3]);
     }
 
@@ -74,12 +74,12 @@ public sealed class UnsettledMoveTests : ActorsFixture
         var first = SaveBackup("first");
         await ContinueWithoutRecordAsync(actor, "b", relieves: "first", [1, 2, 3]);
         var second = SaveBackup("b");
-        await new RecordMover(Connect().Journal).SettleAsync(default);
+        await new IdRecordMover(Connect().Journal).CompleteMovesAsync(default);
         await RestoreAsync("first", first);
         await (await PersistAsync()).SnapshotAsync(keptEvents: 0);
 
         await RestoreAsync("b", second);
-        await new RecordMover(Connect().Journal).SettleAsync(default);
+        await new IdRecordMover(Connect().Journal).CompleteMovesAsync(default);
 
         (await FailAsync(RecoverAsync())).ShouldContain("the snapshot that replaced them is missing");
     }
@@ -124,7 +124,7 @@ public sealed class UnsettledMoveTests : ActorsFixture
         if (hadSnapshot) await new SnapshotDeleter(Connect().Snapshots, Id, actor: null).DeleteAsync(SnapshotCriteria.All, default);
         else await Rig.Start().DeleteAsync(Id, 2);
 
-        await new RecordMover(Connect().Journal).SettleAsync(default);
+        await new IdRecordMover(Connect().Journal).CompleteMovesAsync(default);
 
         (await RecoverAsync()).ShouldBe([3]);
     }
@@ -161,7 +161,7 @@ public sealed class UnsettledMoveTests : ActorsFixture
 
         var tool = Connect();
         (await new JournalExport(tool.Journal, tool.Snapshots).ReadAllAsync(default).ToListAsync())[^1].ShouldBeOfType<ExportedLoss>();
-        await new RecordMover(tool.Journal).SettleAsync(default);
+        await new IdRecordMover(tool.Journal).CompleteMovesAsync(default);
         (await FailAsync(RecoverAsync())).ShouldContain("the snapshot that replaced them is missing");
     }
 

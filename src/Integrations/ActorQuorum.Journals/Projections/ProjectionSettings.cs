@@ -14,7 +14,7 @@ namespace ActorQuorum.Journals.Projections;
 /// <param name="Store">The store that holds the projection's offsets.</param>
 /// <param name="Tag">The tag that selects the events, or null for all events.</param>
 /// <param name="HandleAsync">The handler, which receives a batch of events.</param>
-internal sealed record ProjectionPlan(
+internal sealed record ProjectionSettings(
     string Name, JournalRouter Journal, QuorumStore Store, string? Tag, Func<HandlerCall, Task> HandleAsync)
 {
     public const string Root = "akka-projections/";
@@ -70,11 +70,11 @@ internal sealed record ProjectionPlan(
     /// <summary>The lease under which the process has claimed a worker's slices.</summary>
     public long Lease { get; init; }
 
-    public Remedies Remedies => new(Name, Journal.Keys.Prefix);
+    public OperatorAdvice Advice => new(Name, Journal.Keys.Prefix);
 
     /// <summary>A rebuild records that deleted events are lacking, because <c>aq</c> does not know the application's options.</summary>
-    public ProjectionRegistration DropAcceptedDefects(ProjectionRegistration stored) =>
-        AcceptsDeletedEvents ? stored with { Defects = stored.Defects & ~Defects.LacksDeletedEvents } : stored;
+    public ProjectionRegistration DropAcceptedDefects(ProjectionRegistration registration) =>
+        AcceptsDeletedEvents ? registration with { Defects = registration.Defects & ~ReadModelDefects.LacksDeletedEvents } : registration;
 }
 
 /// <summary>The arguments of one call of a projection's handler.</summary>

@@ -7,18 +7,7 @@ namespace ActorQuorum.Journals.Projections;
 /// The messages that explain why a projection needs an operator's decision, and which <c>aq journal projections</c> command resolves it.
 /// The application and <c>aq</c> share them, so that both use the same words.
 /// </summary>
-/// <remarks>
-/// Terms:
-/// <list type="bullet">
-/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
-/// <item>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
-/// projection still needs.</item>
-/// <item>An erasure permanently removes all data of a persistence ID, and an import adds the events of an export file to the
-/// journal.</item>
-/// <item>An order is an operator's command to resume or reposition the projection.</item>
-/// </list>
-/// </remarks>
-internal readonly record struct Remedies(string Name, string KeyPrefix)
+internal readonly record struct OperatorAdvice(string Name, string KeyPrefix)
 {
     public string Command =>
         $"aq journal projections {Name}{(KeyPrefix == PersistenceKeys.DefaultPrefix ? "" : $" --key-prefix {KeyPrefix}")}";
@@ -73,33 +62,37 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
     public static string DescribeQuery(string? tag) => tag is null ? "all events" : $"the tag '{tag}'";
 
     /// <summary>Explains why a replica whose query has the tag <paramref name="tag"/> does no work.</summary>
-    public string DescribeOtherQuery(string? tag, ProjectionRegistration stored) =>
+    public string DescribeOtherQuery(string? tag, ProjectionRegistration registration) =>
         $"This replica does no work, because it reads {DescribeQuery(tag)}, but the projection is registered for "
-        + FormattableString.Invariant($"{DescribeQuery(stored.Slot.Tag)} with Version {stored.Version}. If its query is meant, ")
+        + FormattableString.Invariant(
+            $"{DescribeQuery(registration.Subscription.Tag)} with Version {registration.Version}. If its query is meant, ")
         + $"raise Version in its options, or run `{Command} {(tag is null ? "--all-events" : $"--tag {tag}")}` "
         + "with --continue or --rebuild.";
 
     /// <summary>Returns the reasons why the read model may be wrong that do not stop the projection, or null.</summary>
-    public string? FindDefects(IReadOnlyCollection<ProjectionRegistration> clusters)
+    public string? FindDefects(IReadOnlyCollection<ProjectionRegistration> registrations)
     {
         List<string> found = [];
-        if (clusters.Any(stored => stored.HasGap)) found.Add(Gap);
-        if (clusters.Any(stored => stored.Defects.HasFlag(Defects.ChangedQuery))) found.Add(ChangedQuery);
-        if (clusters.Any(stored => stored.Defects.HasFlag(Defects.MissedErasedEvents))) found.Add(MissedErasedEvents);
-        if (clusters.Any(stored => stored.Defects.HasFlag(Defects.LacksDeletedEvents))) found.Add(LacksDeletedEvents);
+        if (registrations.Any(registration => registration.HasGap)) found.Add(Gap);
+        if (registrations.Any(registration => registration.Defects.HasFlag(ReadModelDefects.ChangedQuery))) found.Add(ChangedQuery);
+        if (registrations.Any(registration => registration.Defects.HasFlag(ReadModelDefects.MissedErasedEvents)))
+            found.Add(MissedErasedEvents);
+        if (registrations.Any(registration => registration.Defects.HasFlag(ReadModelDefects.LacksDeletedEvents)))
+            found.Add(LacksDeletedEvents);
         return found.Count == 0 ? null : $"{string.Join(' ', found)} After a --stop, the first --continue only resumes it.";
     }
 
     /// <summary>
-    /// Returns why the projection must stay stopped, or null if it may run once any pending order has been carried out. The result depends
-    /// only on the registration, so all replicas agree.
+    /// Returns why the projection must stay stopped, or null if it may run once any pending resume request has been carried out. The result
+    /// depends only on the registration, so all replicas agree.
     /// </summary>
-    public string? FindHalt(ProjectionRegistration stored) => stored switch
+    public string? DescribeStop(ProjectionRegistration registration) => registration switch
     {
-        { Halt: Halt.AfterImport } => $"It has stopped after an import, which can repeat events that it has handled. {StopAndDecide}.",
-        { Halt: Halt.Removed } => $"It was removed, and can lack the events that were deleted since. {StopAndDecide}.",
-        { Halt: not Halt.None } => $"An operator has stopped it. {Decide}",
-        { HasOrder: true } => stored.OrderedIn == stored.RaftId ? null : Restored,
+        { StopReason: StopReason.AfterImport } =>
+            $"It has stopped after an import, which can repeat events that it has handled. {StopAndDecide}.",
+        { StopReason: StopReason.Removed } => $"It was removed, and can lack the events that were deleted since. {StopAndDecide}.",
+        { StopReason: not StopReason.None } => $"An operator has stopped it. {Decide}",
+        { HasResumeRequest: true } => registration.ResumeRaftClusterId == registration.RaftClusterId ? null : Restored,
         _ => null,
     };
 }

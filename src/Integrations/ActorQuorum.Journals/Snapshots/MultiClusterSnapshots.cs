@@ -12,24 +12,14 @@ namespace ActorQuorum.Journals.Snapshots;
 /// another cluster (its new owner), its snapshots stay where they were saved. The search therefore covers the current owner first, and then
 /// the former owners that the ID's record lists.
 /// </summary>
-/// <remarks>
-/// Terms:
-/// <list type="bullet">
-/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
-/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
-/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
-/// (<c>DeletedTo</c>).</item>
-/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
-/// </list>
-/// </remarks>
 /// <param name="router">The router of the snapshot store.</param>
 /// <param name="chunkBytes">The size above which a snapshot is split into chunks.</param>
 /// <param name="getJournal">Returns the router of the journal with a given key prefix.</param>
-internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func<string, JournalRouter> getJournal)
+internal sealed class MultiClusterSnapshots(JournalRouter router, int chunkBytes, Func<string, JournalRouter> getJournal)
 {
     private const int MaxLoadAttempts = 3;
 
-    private readonly ConcurrentDictionary<JournalPart, StoredSnapshots> _parts = [];
+    private readonly ConcurrentDictionary<JournalClusterClient, StoredSnapshots> _byCluster = [];
 
     public JournalRouter Router => router;
 
@@ -37,53 +27,57 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
 
     public JournalRouter GetJournal(string keyPrefix) => keyPrefix == router.Keys.Prefix ? router : getJournal(keyPrefix);
 
-    public StoredSnapshots Open(JournalPart part) => _parts.GetOrAdd(part, static (part, chunkBytes) => new(part, chunkBytes), chunkBytes);
+    public StoredSnapshots Open(JournalClusterClient cluster) =>
+        _byCluster.GetOrAdd(cluster, static (cluster, chunkBytes) => new(cluster, chunkBytes), chunkBytes);
 
-    public KnownSnapshot ToKnown(int cluster, long sequenceNr, long createdAt, SnapshotManifest manifest) =>
-        new(router, cluster, sequenceNr, manifest.Timestamp, createdAt, manifest.Basis) { Journal = manifest.Journal, Deleted = Deleted };
+    public KnownSnapshot ToKnown(int clusterIndex, long sequenceNr, long createdAt, SnapshotManifest manifest) =>
+        new(router, clusterIndex, sequenceNr, manifest.Timestamp, createdAt, manifest.LastEvent)
+        {
+            Journal = manifest.Journal, Deleted = Deleted,
+        };
 
     /// <summary>
     /// Loads the latest matching snapshot from the newest cluster that has one, and records it in <paramref name="actor"/>.
     /// </summary>
     public Task<(KnownSnapshot Snapshot, Payload Payload)?> LoadAsync(
         Incarnation actor, SnapshotCriteria criteria, CancellationToken cancellationToken) => router.RunAsync(
-        async view =>
+        async topology =>
         {
-            var found = await LoadAsync(view, actor.PersistenceId, criteria, cancellationToken).AnyContext();
+            var found = await LoadAsync(topology, actor.PersistenceId, criteria, cancellationToken).AnyContext();
             actor.Snapshot = found?.Snapshot;
             actor.HasRequestedSnapshot = criteria == SnapshotCriteria.All;
-            actor.SnapshotView = view;
+            actor.SnapshotTopology = topology;
             return found;
         },
         cancellationToken);
 
     /// <summary>Returns the matching snapshots, those of the newest cluster first.</summary>
     public async IAsyncEnumerable<ListedSnapshot> ListAsync(
-        JournalView view, KeyName id, SnapshotCriteria criteria, bool isUrgent,
+        JournalTopology topology, KeyName id, SnapshotCriteria criteria, bool isUrgent,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var chain = view.GetChain(id);
+        var owners = topology.GetOwnerHistory(id);
 
         // One bit per cluster to search. All bits are set (-1) until the search reaches a cluster that has received the records of the
-        // former owners (IsSettled). The ID's record there says which of those hold its snapshots.
+        // former owners. The ID's record there says which of those hold its snapshots.
         var clusterMask = -1L;
-        foreach (var part in chain)
+        foreach (var cluster in owners)
         {
-            if ((clusterMask & (1L << view.Parts.IndexOf(part))) == 0) continue;
-            var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent, cancellationToken).AnyContext();
-            await foreach (var listed in Open(part).ListAsync(reads.Reader, id, criteria, cancellationToken).AnyContext())
+            if ((clusterMask & (1L << topology.Clusters.IndexOf(cluster))) == 0) continue;
+            var reads = await ConfirmedReads.OpenAsync(router, topology, cluster, isUrgent, cancellationToken).AnyContext();
+            await foreach (var listed in Open(cluster).ListAsync(reads.Reader, id, criteria, cancellationToken).AnyContext())
                 yield return listed;
-            if (clusterMask == -1 && part != chain[^1] && reads.IsSettled(id))
+            if (clusterMask == -1 && cluster != owners[^1] && reads.HasAllRecordsFor(id))
                 clusterMask = (await reads.ReadRecordAsync(id, cancellationToken).AnyContext()).SnapshotClusters;
         }
     }
 
     /// <summary>Lists the matching snapshots without their payloads, so that they all fit in memory.</summary>
     public async Task<List<ListedSnapshot>> ListMetadataAsync(
-        JournalView view, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
+        JournalTopology topology, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
         List<ListedSnapshot> found = [];
-        await foreach (var listed in ListAsync(view, id, criteria, isUrgent: false, cancellationToken).AnyContext())
+        await foreach (var listed in ListAsync(topology, id, criteria, isUrgent: false, cancellationToken).AnyContext())
             found.Add(listed with { Manifest = listed.Manifest with { Payload = default } });
         return found;
     }
@@ -91,27 +85,29 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
     /// <inheritdoc cref="StoredSnapshots.ReadWholeAsync"/>
     public Task<SnapshotManifest?> ReadWholeAsync(KeyName id, ListedSnapshot listed, CancellationToken cancellationToken) =>
         router.RunAsync(
-            view => Open(view.Parts.First(part => part.Name == listed.Part.Name)).ReadWholeAsync(id, listed, cancellationToken),
+            topology =>
+                Open(topology.Clusters.First(cluster => cluster.Name == listed.Cluster.Name)).ReadWholeAsync(id, listed, cancellationToken),
             cancellationToken);
 
     /// <inheritdoc cref="SnapshotUploads.SweepAsync"/>
     public async Task SweepAsync(CancellationToken cancellationToken)
     {
-        var view = await router.GetViewAsync(cancellationToken).AnyContext();
-        await Task.WhenAll(view.Parts.Select(part => Open(part).Uploads.SweepAsync(cancellationToken))).AnyContext();
+        var topology = await router.GetTopologyAsync(cancellationToken).AnyContext();
+        await Task.WhenAll(topology.Clusters.Select(cluster => Open(cluster).Uploads.SweepAsync(cancellationToken))).AnyContext();
     }
 
     private async Task<(KnownSnapshot Snapshot, Payload Payload)?> LoadAsync(
-        JournalView view, string persistenceId, SnapshotCriteria criteria, CancellationToken cancellationToken)
+        JournalTopology topology, string persistenceId, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
         var id = KeyName.Of(persistenceId);
         Guid? incomplete = null;
         for (var attempt = 0; attempt < MaxLoadAttempts; attempt++)
         {
-            if (await FindAsync(view, id, criteria, cancellationToken).AnyContext() is not var (part, sequenceNr, createdAt, _, manifest))
+            if (await FindAsync(
+                topology, id, criteria, cancellationToken).AnyContext() is not var (cluster, sequenceNr, createdAt, _, manifest))
                 return null;
-            if (await Open(part).ReadPayloadAsync(manifest, isUrgent: true, cancellationToken).AnyContext() is { } payload)
-                return (ToKnown(view.Parts.IndexOf(part), sequenceNr, createdAt, manifest), payload);
+            if (await Open(cluster).ReadPayloadAsync(manifest, isUrgent: true, cancellationToken).AnyContext() is { } payload)
+                return (ToKnown(topology.Clusters.IndexOf(cluster), sequenceNr, createdAt, manifest), payload);
 
             // Chunks are missing. That is normal if the snapshot was replaced during the read, but the next attempt then finds a different
             // upload. Finding the same upload again means that it is corrupt.
@@ -127,20 +123,21 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
         throw new QuorumException(QuorumError.Refused, "another writer keeps replacing the snapshots of this persistence ID. Try again");
     }
 
-    /// <summary>Finds the latest matching snapshot whose basis (the last event that it includes) is part of the ID's history.</summary>
+    /// <summary>Finds the latest matching snapshot whose last event is part of the ID's history.</summary>
     /// <remarks>
     /// A snapshot in the same cluster and key prefix as the ID's record needs no check, because both are erased and restored together. Any
     /// other snapshot may be left over from before an erasure or a restore, and is skipped if it does not match. If the journal has no
     /// events for the ID, the snapshot is returned and the recovery decides, because the application may have switched journals.
     /// </remarks>
     private async Task<ListedSnapshot?> FindAsync(
-        JournalView view, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
+        JournalTopology topology, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
-        await foreach (var listed in ListAsync(view, id, criteria, isUrgent: true, cancellationToken).AnyContext())
+        await foreach (var listed in ListAsync(topology, id, criteria, isUrgent: true, cancellationToken).AnyContext())
         {
-            var isBesideRecord = listed.Manifest.Journal == router.Keys.Prefix && listed.Part == view.GetOwner(id);
-            if (listed.Manifest.Basis is not { } basis || (isBesideRecord && view.GetChain(id).Count == 1)) return listed;
-            var reader = new ChainReader(GetJournal(listed.Manifest.Journal), isUrgent: true);
+            var isBesideRecord = listed.Manifest.Journal == router.Keys.Prefix && listed.Cluster == topology.GetOwner(id);
+            if (listed.Manifest.LastEvent is not { } lastEvent || (isBesideRecord && topology.GetOwnerHistory(id).Count == 1))
+                return listed;
+            var reader = new MultiClusterEventReader(GetJournal(listed.Manifest.Journal), isUrgent: true);
             var location = (await reader.FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
 
             // Skip a snapshot that does not cover the deleted events. A delayed save can put such a snapshot into the current owner, which
@@ -149,7 +146,7 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
                 && listed.SequenceNr < location.Record.DeletedTo;
             if (isTooOld && criteria == SnapshotCriteria.All) continue;
             if (isBesideRecord || location.Record.Head == 0) return listed;
-            if (await reader.HasAsync(location, basis, cancellationToken).AnyContext()) return listed;
+            if (await reader.HasAsync(location, lastEvent, cancellationToken).AnyContext()) return listed;
         }
 
         return null;

@@ -6,21 +6,10 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// Reads the events of one persistence ID from its chain: the clusters that have owned the ID, each of which holds a consecutive range of
+/// Reads the events of one persistence ID from the clusters that have owned the ID, each of which holds a consecutive range of
 /// its events. Recoveries, queries and exports use it, and it reports a gap when a restore has removed events from an earlier cluster.
 /// </summary>
-/// <remarks>
-/// Terms:
-/// <list type="bullet">
-/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
-/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
-/// <item>An ID moves when its slice is reassigned to another cluster, its new owner. Its stored events stay in the former owner.</item>
-/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
-/// (<c>DeletedTo</c>).</item>
-/// <item>An event's writer is a hash that identifies the actor incarnation that stored it. Zero means unknown.</item>
-/// </list>
-/// </remarks>
-internal sealed class ChainReader(JournalRouter router, bool isUrgent)
+internal sealed class MultiClusterEventReader(JournalRouter router, bool isUrgent)
 {
     /// <summary>Whether reads skip the events that an earlier cluster has lost, instead of failing.</summary>
     public bool ToleratesHoles { get; init; }
@@ -52,31 +41,31 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
         IdLocation location, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var chain = await FindChainAsync(location, from, to, cancellationToken).AnyContext();
-        while (FindBlockingProblem(chain) is { } problem && !ToleratesHoles)
+        var placement = await FindPlacementAsync(location, from, to, cancellationToken).AnyContext();
+        while (FindBlockingProblem(placement) is { } problem && !ToleratesHoles)
         {
             // A delete between the reads of two clusters looks like data loss, so read the record again to tell them apart.
             var latestRecord = await FindAsync(location.Id, cancellationToken).AnyContext();
             if (HasSameEvents(location.Record, latestRecord.Record, from)) throw problem;
 
             // Continue after the deleted events only if the delete explains all missing ones. A recovery cannot skip events at all.
-            if (SnapshotAt is not null || latestRecord.Record.DeletedTo < chain.LostTo) throw RecordErrors.Changed();
+            if (SnapshotAt is not null || latestRecord.Record.DeletedTo < placement.LostTo) throw RecordErrors.Changed();
             from = latestRecord.Record.DeletedTo + 1;
-            chain = await FindChainAsync(location, from, to, cancellationToken).AnyContext();
+            placement = await FindPlacementAsync(location, from, to, cancellationToken).AnyContext();
         }
 
-        await foreach (var page in ReadAsync(location.Id, chain, cancellationToken).AnyContext()) yield return page;
+        await foreach (var page in ReadAsync(location.Id, placement, cancellationToken).AnyContext()) yield return page;
     }
 
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
-        KeyName id, EventChain chain, [EnumeratorCancellation] CancellationToken cancellationToken)
+        KeyName id, EventPlacement placement, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        foreach (var (part, _, first, last) in chain.Ranges)
+        foreach (var (cluster, _, first, last) in placement.Ranges)
         {
-            await foreach (var page in GetReader(part).ReadAsync(id, first, last, cancellationToken).AnyContext()) yield return page;
+            await foreach (var page in GetReader(cluster).ReadAsync(id, first, last, cancellationToken).AnyContext()) yield return page;
 
             // Verify the cluster's identity, because an empty cluster at the same address would also have returned no events.
-            if (part.IsMapped) await router.VerifyAsync(part, cancellationToken).AnyContext();
+            if (cluster.HasMap) await router.VerifyAsync(cluster, cancellationToken).AnyContext();
         }
     }
 
@@ -84,11 +73,16 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// Finds which clusters hold the undeleted events in a range. The record stays valid if the map changes meanwhile, because events never
     /// move.
     /// </summary>
-    public Task<EventChain> FindChainAsync(IdLocation location, long from, long to, CancellationToken cancellationToken) => router.RunAsync(
-        view =>
+    public Task<EventPlacement> FindPlacementAsync(
+        IdLocation location, long from, long to, CancellationToken cancellationToken) => router.RunAsync(
+        topology =>
         {
-            var current = location with { View = view, Part = view.Parts[location.View.Parts.IndexOf(location.Part)] };
-            return EventChain.FindAsync(router, current, Math.Max(from, location.Record.DeletedTo + 1), to, isUrgent, cancellationToken);
+            var current = location with
+            {
+                Topology = topology, Cluster = topology.Clusters[location.Topology.Clusters.IndexOf(location.Cluster)],
+            };
+            return EventPlacement.FindAsync(
+                router, current, Math.Max(from, location.Record.DeletedTo + 1), to, isUrgent, cancellationToken);
         },
         cancellationToken);
 
@@ -98,11 +92,11 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// </summary>
     public async Task<IdRecord?> ReadAgainAsync(IdLocation location, long from, CancellationToken cancellationToken)
     {
-        var (_, part, _, latestRecord) = await FindAsync(location.Id, cancellationToken).AnyContext();
+        var (_, cluster, _, latestRecord) = await FindAsync(location.Id, cancellationToken).AnyContext();
 
         // The ID has moved to another cluster and written there meanwhile. Its new record may not include the earlier deletes yet, so the
         // two records cannot be compared.
-        if (part.Name != location.Part.Name && latestRecord.Head != location.Record.Head) return null;
+        if (cluster.Name != location.Cluster.Name && latestRecord.Head != location.Record.Head) return null;
         return HasSameEvents(location.Record, latestRecord, from) ? latestRecord : null;
     }
 
@@ -113,13 +107,14 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     public async Task<bool> IsSnapshotDeletedAsync(IdLocation location, CancellationToken cancellationToken)
     {
         if (!location.Record.IsSnapshotColocated || !location.IsAtOwner) return false;
-        var replacements = location.Part.Keys.Snapshots(location.Id, location.Record.DeletedTo);
+        var replacements = location.Cluster.Keys.Snapshots(location.Id, location.Record.DeletedTo);
         var found = await router.RunAsync(
-            async view =>
+            async topology =>
             {
-                var owner = view.GetOwner(location.Id);
-                var reads = await ConfirmedReads.OpenAsync(router, view, owner, isUrgent, cancellationToken).AnyContext();
-                return owner.Name != location.Part.Name || await reads.Reader.CountAsync(replacements, cancellationToken).AnyContext() > 0;
+                var owner = topology.GetOwner(location.Id);
+                var reads = await ConfirmedReads.OpenAsync(router, topology, owner, isUrgent, cancellationToken).AnyContext();
+                return owner.Name != location.Cluster.Name
+                    || await reads.Reader.CountAsync(replacements, cancellationToken).AnyContext() > 0;
             },
             cancellationToken).AnyContext();
         return !found && await ReadAgainAsync(location, from: 0, cancellationToken).AnyContext() is not null;
@@ -134,11 +129,11 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         // IsIn returns true or false if the record decides the question, and null if only the stored event can. Below, "!= false" therefore
         // means that a record does not contradict the event, and "== true" that it confirms the event.
         if (wanted.IsIn(location.Record) is { } known) return known;
-        var chain = await FindChainAsync(location, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
+        var placement = await FindPlacementAsync(location, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
 
         // A former owner's record has a delete that has not been copied to the new owner yet, so let that record decide.
-        if (chain.UnmovedRecord is { } unmoved) return wanted.IsIn(unmoved) != false;
-        if (chain.Problem is not null)
+        if (placement.UnmovedRecord is { } unmoved) return wanted.IsIn(unmoved) != false;
+        if (placement.Problem is not null)
         {
             // The event's cluster does not have it. If it has just been deleted, the latest record knows its writer. Otherwise, accept it
             // only if it was the ID's last event in a former owner (Earlier.Head), and no writer was recorded to compare it with.
@@ -148,7 +143,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         }
 
         var isFound = false;
-        await foreach (var page in ReadAsync(location.Id, chain, cancellationToken).AnyContext())
+        await foreach (var page in ReadAsync(location.Id, placement, cancellationToken).AnyContext())
         {
             if (page.Exists(wanted.Contradicts)) return false;
             isFound |= page.Count > 0;
@@ -178,13 +173,14 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         // A deleted event can be confirmed only if it is the last deleted one, and its writer matches one in the record. A record from
         // below feature level 10 has no writers, and is trusted.
         return stored.DeletedTo == wanted.SequenceNr
-            && (wanted.Writer == stored.DeletedWriter || wanted.Writer == stored.Writer || stored is { DeletedWriter: 0, Writer: 0 });
+            && (wanted.WriterHash == stored.DeletedWriter || wanted.WriterHash == stored.Writer
+                || stored is { DeletedWriter: 0, Writer: 0 });
     }
 
     /// <summary>Returns the offset of an event within its cluster, or null if the event is deleted or corrupt.</summary>
     public async Task<long?> FindOffsetAsync(IdLocation location, long sequenceNr) =>
-        await FindChainAsync(location, sequenceNr, sequenceNr, CancellationToken.None).AnyContext() is { Ranges: [var only] }
-            ? await GetReader(only.Part).FindOffsetAsync(location.Id, sequenceNr).AnyContext()
+        await FindPlacementAsync(location, sequenceNr, sequenceNr, CancellationToken.None).AnyContext() is { Ranges: [var only] }
+            ? await GetReader(only.Cluster).FindOffsetAsync(location.Id, sequenceNr).AnyContext()
             : null;
 
     private static bool HasSameEvents(IdRecord before, IdRecord latestRecord, long from)
@@ -194,8 +190,9 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         return !hasLostSome && latestRecord.Writer == before.Writer;
     }
 
-    /// <summary>Returns the chain's problem if events are lost, or if a recovery's snapshot does not cover the deleted ones.</summary>
-    private QuorumException? FindBlockingProblem(EventChain chain) => chain.HasLoss || SnapshotAt < chain.LostTo ? chain.Problem : null;
+    /// <summary>Returns the placement's problem if events are lost, or if a recovery's snapshot does not cover the deleted ones.</summary>
+    private QuorumException? FindBlockingProblem(EventPlacement placement) =>
+        placement.HasLoss || SnapshotAt < placement.LostTo ? placement.Problem : null;
 
-    private EventReader GetReader(JournalPart part) => new(new(part.GetStore(isUrgent)), router.Keys);
+    private EventReader GetReader(JournalClusterClient cluster) => new(new(cluster.GetStore(isUrgent)), router.Keys);
 }

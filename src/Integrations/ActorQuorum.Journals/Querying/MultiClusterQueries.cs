@@ -11,12 +11,7 @@ namespace ActorQuorum.Journals.Querying;
 /// cluster. Events are ordered only within one persistence ID. When the assignment of IDs to clusters changes, a running query continues
 /// from its position.
 /// </summary>
-/// <remarks>
-/// The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version of the
-/// map, and has a client for each cluster, called a part (<c>JournalPart</c>). An ID moves when its slice is reassigned to another cluster,
-/// its new owner. Its stored events stay in the former owner.
-/// </remarks>
-internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
+internal sealed record MultiClusterQueries(JournalRouter Router, bool IsLive)
 {
     /// <summary>The merger's key for the sequence that only signals a new map. The other keys are cluster numbers.</summary>
     private const int MapChangeKey = -1;
@@ -24,7 +19,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// <summary>The slices that are queried. The query for a single persistence ID ignores this.</summary>
     public SliceRange Slices { get; init; } = SliceRange.All;
 
-    /// <inheritdoc cref="ChainReader.ToleratesHoles"/>
+    /// <inheritdoc cref="MultiClusterEventReader.ToleratesHoles"/>
     public bool ToleratesHoles { get; init; }
 
     /// <inheritdoc cref="IndexMerge.ReportsCatchingUp"/>
@@ -37,7 +32,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     public int PageEvents { get; init; } = 1;
 
     /// <inheritdoc cref="JournalQueries.ReadRetainedEvents"/>
-    public Func<JournalPart, long, long, CancellationToken, Task<List<FoundEvent>>>? ReadRetainedEvents { get; init; }
+    public Func<JournalClusterClient, long, long, CancellationToken, Task<List<FoundEvent>>>? ReadRetainedEvents { get; init; }
 
     /// <summary>Whether an index query that is behind reads its next page while the caller handles a full one.</summary>
     public bool ReadsAhead { get; init; }
@@ -56,16 +51,16 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         EventFingerprint lastReturned = default;
         while (from <= to)
         {
-            var view = Router.Current!;
-            await using var merger = new AsyncPageMerger<IEnumerable<FoundEvent>>(cancellationToken, view.Outdated);
-            merger.Add(0, token => ByPersistenceIdAsync(view, persistenceId, from, to, lastReturned, token));
+            var topology = Router.Topology!;
+            await using var merger = new AsyncPageMerger<IEnumerable<FoundEvent>>(cancellationToken, topology.Outdated);
+            merger.Add(0, token => ByPersistenceIdAsync(topology, persistenceId, from, to, lastReturned, token));
             IEnumerable<FoundEvent>? page = null;
             while (await TryAsync(async () => page = await merger.NextAsync().AnyContext(), cancellationToken).AnyContext())
             {
                 if (merger.IsOutdated) break;
                 if (page is null) yield break;
                 List<FoundEvent> events = [.. page];
-                if (events is [.., var last]) lastReturned = new(last.Event.SequenceNr, last.Event.Writer);
+                if (events is [.., var last]) lastReturned = new(last.Event.SequenceNr, last.Event.WriterHash);
                 from = Math.Max(from, lastReturned.SequenceNr + 1);
                 yield return events;
             }
@@ -79,17 +74,19 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         position = position.For(Slices);
         await RetryAsync(() => RequireKnownAsync(position, cancellationToken), cancellationToken).AnyContext();
         await using var mapSubscription = IsLive ? Router.MapMonitor.Subscribe() : null;
-        for (var hasReturned = false; ;)
+        var hasReturned = false;
+        while (true)
         {
-            var view = Router.Current!;
+            var topology = Router.Topology!;
             var queries = hasReturned && Repairs != RepairCheck.None ? this with { Repairs = RepairCheck.AfterOffset } : this;
             await using var merge = new IndexMerge(
-                view, position, (part, offset, token) => queries.Open(view, part).ByTagAsync(tag, offset, token), cancellationToken,
+                topology, position, (cluster, offset, token) =>
+                    queries.Open(topology, cluster).ByTagAsync(tag, offset, token), cancellationToken,
                 readAheadEvents: ReadsAhead ? PageEvents : null)
             {
                 HasReturned = hasReturned, ReportsCatchingUp = ReportsCatchingUp,
             };
-            if (!hasReturned && view.Parts.Length > 1) await RequireIssuedAsync(view, merge, cancellationToken).AnyContext();
+            if (!hasReturned && topology.Clusters.Length > 1) await RequireIssuedAsync(topology, merge, cancellationToken).AnyContext();
             while (await merge.NextAsync().AnyContext() is { } page) yield return page;
             if (!merge.IsOutdated) yield break;
             position = merge.Position;
@@ -124,46 +121,49 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         await FindMapAsync(cancellationToken).AnyContext();
         await using var mapSubscription = IsLive ? Router.MapMonitor.Subscribe() : null;
         await using var merger = new AsyncPageMerger<IEnumerable<string>>(cancellationToken, CancellationToken.None);
-        Dictionary<int, JournalPart> opened = [];
-        JournalView? known = null;
+        Dictionary<int, JournalClusterClient> opened = [];
+        JournalTopology? known = null;
         while (true)
         {
-            if (known != Router.Current) OpenNewClusters(known = Router.Current!, merger, opened);
+            if (known != Router.Topology) OpenNewClusters(known = Router.Topology!, merger, opened);
             if (await merger.NextAsync().AnyContext() is { } page) yield return page;
-            else if (known == Router.Current) yield break;
+            else if (known == Router.Topology) yield break;
         }
     }
 
     private static async IAsyncEnumerable<IEnumerable<string>> WaitForNewerAsync(
-        JournalView view, [EnumeratorCancellation] CancellationToken cancellationToken)
+        JournalTopology topology, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(view.Outdated, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(topology.Outdated, cancellationToken);
         await Task.Delay(Timeout.InfiniteTimeSpan, Scheduler.Time, linked.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         yield return [];
     }
 
-    private Task RequireIssuedAsync(JournalView view, IndexMerge merge, CancellationToken cancellationToken) => merge.RequireIssuedAsync(
-        (part, offset) => (this with { IsLive = false }).Open(view, part).Metadata.RequireIssuedAsync(offset, cancellationToken));
+    private Task RequireIssuedAsync(JournalTopology topology, IndexMerge merge, CancellationToken cancellationToken) =>
+        merge.RequireIssuedAsync(
+        (cluster, offset) => (this with { IsLive = false }).Open(topology, cluster).Metadata.RequireIssuedAsync(offset, cancellationToken));
 
-    private void OpenNewClusters(JournalView view, AsyncPageMerger<IEnumerable<string>> merger, Dictionary<int, JournalPart> opened)
+    private void OpenNewClusters(
+        JournalTopology topology, AsyncPageMerger<IEnumerable<string>> merger, Dictionary<int, JournalClusterClient> opened)
     {
-        if (IsLive) merger.Add(MapChangeKey, token => WaitForNewerAsync(view, token));
-        foreach (var cluster in view.FindClusters(Slices))
+        if (IsLive) merger.Add(MapChangeKey, token => WaitForNewerAsync(topology, token));
+        foreach (var clusterIndex in topology.FindClusterIndexes(Slices))
         {
-            var part = view.Parts[cluster];
-            if (opened.TryAdd(cluster, part))
+            var cluster = topology.Clusters[clusterIndex];
+            if (opened.TryAdd(clusterIndex, cluster))
             {
-                var queries = new JournalQueries(part.NonUrgent, Router.Keys, IsLive)
+                var queries = new JournalQueries(cluster.Store, Router.Keys, IsLive)
                 {
                     Slices = Slices,
-                    Metadata = { CheckSliceAssignment = (found, token) => RetryAsync(() => Router.VerifyAsync(part, found, token), token) },
+                    Metadata =
+                        { CheckSliceAssignment = (found, token) => RetryAsync(() => Router.VerifyAsync(cluster, found, token), token) },
                 };
-                merger.Add(cluster, queries.PersistenceIdsAsync);
+                merger.Add(clusterIndex, queries.PersistenceIdsAsync);
             }
-            else if (opened[cluster].IsMapped && opened[cluster] != part)
+            else if (opened[clusterIndex].HasMap && opened[clusterIndex] != cluster)
             {
-                throw new QuorumException(QuorumError.Refused, $"cluster '{part.Name}' has new endpoints. Start the query again");
+                throw new QuorumException(QuorumError.Refused, $"cluster '{cluster.Name}' has new endpoints. Start the query again");
             }
         }
     }
@@ -172,32 +172,32 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// Creates the queries for one cluster. By default, they return an empty page whenever they have caught up, which
     /// <see cref="IndexMerge"/> needs. Passing <paramref name="isLive"/> overrides <see cref="IsLive"/>, and also turns those pages off.
     /// </summary>
-    private JournalQueries Open(JournalView view, JournalPart part, bool? isLive = null) =>
-        new(part.NonUrgent, Router.Keys, isLive ?? IsLive)
+    private JournalQueries Open(JournalTopology topology, JournalClusterClient cluster, bool? isLive = null) =>
+        new(cluster.Store, Router.Keys, isLive ?? IsLive)
     {
         Slices = Slices,
         ReportsCatchingUp = isLive is null,
         ChangeSeen = ChangeSeen,
         PageEvents = PageEvents,
         Wake = Wake,
-        ReadRetainedEvents = ReadRetainedEvents is { } read ? (after, last, token) => read(part, after, last, token) : null,
+        ReadRetainedEvents = ReadRetainedEvents is { } read ? (after, last, token) => read(cluster, after, last, token) : null,
         Metadata =
         {
             Repairs = Repairs,
-            SharedRead = isLive ?? IsLive ? part.SharedMetadataRead : null,
-            CheckSliceAssignment = (found, token) => RetryAsync(() => Router.ConfirmAsync(view, part, found, token), token),
+            SharedRead = isLive ?? IsLive ? cluster.SharedMetadataRead : null,
+            CheckSliceAssignment = (found, token) => RetryAsync(() => Router.ConfirmAsync(topology, cluster, found, token), token),
         },
     };
 
     private async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
-        JournalView view, string persistenceId, long from, long to, EventFingerprint lastReturned,
+        JournalTopology topology, string persistenceId, long from, long to, EventFingerprint lastReturned,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var id = KeyName.Of(persistenceId);
-        var owner = Open(view, view.GetOwner(id));
-        if (view.Map is not null)
+        var owner = Open(topology, topology.GetOwner(id));
+        if (topology.Map is not null)
         {
-            var reader = new ChainReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
+            var reader = new MultiClusterEventReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
             var location = await reader.FindAsync(id, cancellationToken).AnyContext();
             // When an operator accepts a restored cluster back into the journal, the map changes, and a live query restarts at this point.
             // Check that the event it returned last has survived the restore.
@@ -211,7 +211,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
 
             var highest = location.Record.Head;
             await foreach (var page in reader.ReadAsync(location, from, Math.Min(to, highest), cancellationToken).AnyContext())
-                yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
+                yield return page.Select(stored => new FoundEvent(stored.SequenceNr, persistenceId, stored));
 
             // Continue in the ID's current cluster to wait for new events, or to report that the ID is being erased.
             if (!location.Record.IsErasing && (!IsLive || highest >= to)) yield break;
@@ -231,7 +231,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         await foreach (var page in ByTagAsync(tag, start, cancellationToken).AnyContext()) yield return page;
 
         async Task FindAsync() => start = await Router.RunAsync(
-            view => find(new(view, Slices, part => Open(view, part, isLive: false)), cancellationToken), cancellationToken).AnyContext();
+            topology => find(new(topology, Slices, cluster => Open(topology, cluster, isLive: false)), cancellationToken),
+            cancellationToken).AnyContext();
     }
 
     /// <summary>
@@ -241,13 +242,14 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     private async Task RequireKnownAsync(JournalPosition position, CancellationToken cancellationToken)
     {
         QuorumException? failure = null;
-        for (var cluster = 0; await Router.GetViewAsync(cancellationToken).AnyContext() is var view; cluster++)
+        for (var clusterIndex = 0; ; clusterIndex++)
         {
-            if (position.Offsets.Length <= view.Parts.Length && position.PassedMoves <= (view.Map?.SealedMoves ?? 0)) return;
-            if (cluster == view.Parts.Length) break;
+            var topology = await Router.GetTopologyAsync(cancellationToken).AnyContext();
+            if (position.Offsets.Length <= topology.Clusters.Length && position.PassedMoves <= (topology.Map?.SealedMoves ?? 0)) return;
+            if (clusterIndex == topology.Clusters.Length) break;
             try
             {
-                await Router.VerifyAsync(view.Parts[cluster], cancellationToken).AnyContext();
+                await Router.VerifyAsync(topology.Clusters[clusterIndex], cancellationToken).AnyContext();
             }
             catch (QuorumException e)
             {
@@ -262,7 +264,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     }
 
     private Task FindMapAsync(CancellationToken cancellationToken) =>
-        RetryAsync(() => Router.GetViewAsync(cancellationToken).AsTask(), cancellationToken);
+        RetryAsync(() => Router.GetTopologyAsync(cancellationToken).AsTask(), cancellationToken);
 
     private async Task RetryAsync(Func<Task> step, CancellationToken cancellationToken)
     {

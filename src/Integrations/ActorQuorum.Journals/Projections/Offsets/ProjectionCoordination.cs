@@ -23,16 +23,16 @@ internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string P
 
 /// <summary>Records where a projection's offsets come from, so that a restore or a different journal can be detected.</summary>
 /// <param name="KeyPrefix">The key prefix of the journal.</param>
-/// <param name="RaftId">
+/// <param name="RaftClusterId">
 /// The ID of the Raft cluster that stored the offsets, which a restore changes. Zero while an operator still has to choose the first
 /// position.
 /// </param>
-/// <param name="Order">The ID of the last operator command (to resume or reposition the projection) that was carried out.</param>
-internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
+/// <param name="LastResumeRequestId">The ID of the operator's last request to resume the projection that was carried out.</param>
+internal sealed record OffsetSource(string KeyPrefix, long RaftClusterId, long LastResumeRequestId)
 {
     /// <summary>
-    /// The value of <see cref="RaftId"/> after a rollback (a return of the cluster to older data). A rollback keeps the cluster's ID, so
-    /// this value forces the mismatch that makes replicas of every release stop, as they do after a restore.
+    /// The value of <see cref="RaftClusterId"/> after a rollback (a return of the cluster to older data). A rollback keeps the cluster's
+    /// ID, so this value forces the mismatch that makes replicas of every release stop, as they do after a restore.
     /// </summary>
     public const long RolledBack = -1;
 
@@ -40,9 +40,10 @@ internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
     /// The cluster's ID before the last restore, or zero. The projection's registrations in the journal still name that ID until they are
     /// updated, and must still be recognized as belonging to these offsets.
     /// </summary>
-    public long FormerRaftId { get; init; }
+    public long FormerRaftClusterId { get; init; }
 
-    public OffsetSource MoveTo(long raftId) => raftId == RaftId ? this : this with { RaftId = raftId, FormerRaftId = RaftId };
+    public OffsetSource MoveTo(long raftClusterId) =>
+        raftClusterId == RaftClusterId ? this : this with { RaftClusterId = raftClusterId, FormerRaftClusterId = RaftClusterId };
 }
 
 /// <summary>
@@ -57,10 +58,8 @@ internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
 /// <item><c>running/</c>: one leased <see cref="ProcessClaim"/> per process.</item>
 /// <item><c>source</c>: the <see cref="OffsetSource"/>.</item>
 /// </list>
-/// <para>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
-/// projection still needs. A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</para>
 /// </remarks>
-internal sealed class ProjectionFolder
+internal sealed class ProjectionCoordination
 {
     private const int MaxProblemLength = 2000;
     private const string ErasuresMarker = " erasures";
@@ -69,38 +68,42 @@ internal sealed class ProjectionFolder
         "It is new to a journal that was once restored. If it ran before that restore, rebuild its read model, which may contain lost "
         + "events.";
 
-    /// <summary>Starts the subfolders of other journals that use the same projection name. It sorts after all other keys.</summary>
+    /// <summary>Starts the key prefixes of other journals that use the same projection name. It sorts after all other keys.</summary>
     private const char OtherJournalMarker = '~';
 
     private readonly QuorumStore _store;
     private readonly List<StoreEntry> _entries;
     private readonly long _revision;
 
-    private ProjectionFolder(QuorumStore store, string path, List<StoreEntry> entries, long revision)
+    private ProjectionCoordination(QuorumStore store, string prefix, List<StoreEntry> entries, long revision)
     {
         _store = store;
         _entries = entries;
         _revision = revision;
-        Path = path;
+        Prefix = prefix;
         Claims = [.. GetEntries(ClaimPrefix).Select(ReadClaim)];
-        if (GetEntries(SourceKey).FirstOrDefault()?.Value.ToString().Split(' ') is [var keyPrefix, var raftId, var order, .. var rest])
-            Source = new(keyPrefix, ReadNumber(raftId), ReadNumber(order)) { FormerRaftId = rest is [var id] ? ReadNumber(id) : 0 };
+        var fields = GetEntries(SourceKey).FirstOrDefault()?.Value.ToString().Split(' ') ?? [];
+        if (fields.Length < 3) return;
+        OffsetSource = new(KeyPrefix: fields[0], RaftClusterId: ReadNumber(fields[1]), LastResumeRequestId: ReadNumber(fields[2]))
+        {
+            FormerRaftClusterId = fields.Length == 4 ? ReadNumber(fields[3]) : 0,
+        };
     }
 
-    public string Path { get; }
+    public string Prefix { get; }
 
-    public string OffsetPrefix => $"{Path}offsets/";
+    public string OffsetPrefix => $"{Prefix}offsets/";
 
-    public string ProcessPrefix => $"{Path}processes/";
+    public string ProcessPrefix => $"{Prefix}processes/";
 
     /// <summary>The range of all keys except the offsets.</summary>
     public StoreRange CoordinationKeys => StoreRange.Between(ProcessPrefix, $"{SourceKey}\0");
 
     /// <summary>The ID of the Raft cluster that the keys were read from.</summary>
-    public long RaftId { get; private init; }
+    public long RaftClusterId { get; private init; }
 
     /// <summary>Null for a new projection, and for a stored one that has no source yet.</summary>
-    public OffsetSource? Source { get; }
+    public OffsetSource? OffsetSource { get; }
 
     public List<ProcessClaim> Claims { get; }
 
@@ -116,67 +119,70 @@ internal sealed class ProjectionFolder
     /// Whether the cluster has started from copied data directories since the offsets or the source were last stored. A restore from a
     /// backup also skips revisions, but does not count, because it changes the Raft cluster ID.
     /// </summary>
-    public bool HasStartedFromCopies => Source?.RaftId == RaftId
+    public bool HasStartedFromCopies => OffsetSource?.RaftClusterId == RaftClusterId
         && _revision - GetEntries(OffsetPrefix).Concat(GetEntries(SourceKey)).Max(entry => entry.ModRevision)
             > OffsetIssuer.MinSkippedRevisions;
 
-    private string ClaimPrefix => $"{Path}running/";
+    private string ClaimPrefix => $"{Prefix}running/";
 
-    private string SourceKey => $"{Path}source";
+    private string SourceKey => $"{Prefix}source";
 
     /// <summary>
-    /// Reads a projection's keys, creating its source if needed. The first journal that uses a name gets that name's folder, and each
-    /// further journal gets a subfolder.
+    /// Reads a projection's keys, creating its source if needed. The first journal that uses a name gets that name's key prefix, and each
+    /// further journal gets a prefix below it.
     /// </summary>
-    public static async Task<ProjectionFolder> OpenAsync(ProjectionPlan plan, CancellationToken stop)
+    public static async Task<ProjectionCoordination> OpenAsync(ProjectionSettings projection, CancellationToken stop)
     {
-        var keyPrefix = plan.Journal.Keys.Prefix;
+        var keyPrefix = projection.Journal.Keys.Prefix;
         while (true)
         {
-            // "outer" is the folder of the projection's name, and "inner" is this journal's subfolder in it.
-            var outer = await ReadAsync(plan.Store, $"{ProjectionPlan.Root}{plan.Name}/", stop).AnyContext();
-            if (outer.Source?.KeyPrefix == keyPrefix) return outer;
-            var inner = await ReadAsync(plan.Store, $"{outer.Path}{OtherJournalMarker}{keyPrefix}/", stop).AnyContext();
-            if (inner.Source is not null) return inner;
-            var isFirst = outer.Source is null && await outer.BelongsToAsync(plan, stop).AnyContext();
+            // "outer" has the keys under the projection's name, and "inner" has those under this journal's own prefix.
+            var outer = await ReadAsync(projection.Store, $"{ProjectionSettings.Root}{projection.Name}/", stop).AnyContext();
+            if (outer.OffsetSource?.KeyPrefix == keyPrefix) return outer;
+            var inner = await ReadAsync(projection.Store, $"{outer.Prefix}{OtherJournalMarker}{keyPrefix}/", stop).AnyContext();
+            if (inner.OffsetSource is not null) return inner;
+            var isFirst = outer.OffsetSource is null && await outer.BelongsToAsync(projection, stop).AnyContext();
 
             // The name is already used for another journal. This journal's events may be copies of that journal's, which the read model
             // already contains, so an operator must choose the position.
-            var needsPosition = !isFirst && await HasEventsAsync(plan.Journal, stop).AnyContext();
-            var raftId = needsPosition ? 0 : await outer.FindOriginAsync(plan, stop).AnyContext();
+            var needsPosition = !isFirst && await HasEventsAsync(projection.Journal, stop).AnyContext();
+            var raftClusterId = needsPosition ? 0 : await outer.FindOriginAsync(projection, stop).AnyContext();
 
-            // Store a source with no order carried out yet (zero) and no position (null). The next iteration reads the result.
-            await (isFirst ? outer : inner).TrySetAsync(new(keyPrefix, raftId, 0), null, stop).AnyContext();
+            // Store a source with no resume request carried out yet (zero) and no position (null). The next iteration reads the result.
+            await (isFirst ? outer : inner).TrySetAsync(new(keyPrefix, raftClusterId, 0), null, stop).AnyContext();
         }
     }
 
-    /// <summary>Returns the folder of a registered projection, or null if its offsets are in another store.</summary>
-    public static async Task<ProjectionFolder?> FindAsync(QuorumStore store, ProjectionRegistration stored, CancellationToken stop)
+    /// <summary>Reads the keys of a registered projection. Returns null if its offsets are in another store.</summary>
+    public static async Task<ProjectionCoordination?> FindAsync(
+        QuorumStore store, ProjectionRegistration registration, CancellationToken stop)
     {
-        var keyPrefix = stored.Part.Keys.Prefix;
-        var folder = await ReadAsync(store, $"{ProjectionPlan.Root}{stored.Name}/", stop).AnyContext();
-        if (folder.Source?.KeyPrefix != keyPrefix)
-            folder = await ReadAsync(store, $"{folder.Path}{OtherJournalMarker}{keyPrefix}/", stop).AnyContext();
-        return stored.OffsetsIn != 0 && folder.Owns(stored) ? folder : null;
+        var keyPrefix = registration.Cluster.Keys.Prefix;
+        var coordination = await ReadAsync(store, $"{ProjectionSettings.Root}{registration.Name}/", stop).AnyContext();
+        if (coordination.OffsetSource?.KeyPrefix != keyPrefix)
+            coordination = await ReadAsync(store, $"{coordination.Prefix}{OtherJournalMarker}{keyPrefix}/", stop).AnyContext();
+        return registration.OffsetsRaftClusterId != 0 && coordination.Owns(registration) ? coordination : null;
     }
 
-    public static async Task<ProjectionFolder> ReadAsync(QuorumStore store, string path, CancellationToken stop)
+    public static async Task<ProjectionCoordination> ReadAsync(QuorumStore store, string prefix, CancellationToken stop)
     {
-        var request = StoreReader.Request(StoreRange.Between($"{path}offsets/", $"{path}source\0").Interval, limit: 0);
+        var request = StoreReader.Request(StoreRange.Between($"{prefix}offsets/", $"{prefix}source\0").Interval, limit: 0);
         var (found, revision) = await store.RangeAsync(request, stop).AnyContext();
-        var entries = found.Kvs.Select(next =>
-            new StoreEntry(next.Key.Memory, next.Value.Memory, next.CreateRevision, next.ModRevision, next.Version) { Lease = next.Lease });
-        return new(store, path, [.. entries], revision) { RaftId = (long)(found.Header?.ClusterId ?? store.Gateway.ClusterId) };
+        var entries = found.Kvs.Select(entry =>
+            new StoreEntry(
+                entry.Key.Memory, entry.Value.Memory, entry.CreateRevision, entry.ModRevision, entry.Version) { Lease = entry.Lease });
+        return new(store, prefix, [.. entries], revision) { RaftClusterId = (long)(found.Header?.ClusterId ?? store.Gateway.ClusterId) };
     }
 
-    public Task<ProjectionFolder> ReadAgainAsync(CancellationToken stop) => ReadAsync(_store, Path, stop);
+    public Task<ProjectionCoordination> ReadAgainAsync(CancellationToken stop) => ReadAsync(_store, Prefix, stop);
 
     /// <summary>
-    /// Whether a registration belongs to these offsets. Its <c>OffsetsIn</c> is the Raft cluster ID of the offset store, and must be unset
+    /// Whether a registration belongs to these offsets. The offset store that it names must be unset
     /// (zero), this store's ID, or an ID that this store had before a restore.
     /// </summary>
-    public bool Owns(ProjectionRegistration stored) =>
-        stored.OffsetsIn is var id && (id == 0 || id == RaftId || id == Source?.RaftId || id == Source?.FormerRaftId);
+    public bool Owns(ProjectionRegistration registration) =>
+        new[] { 0, RaftClusterId, OffsetSource?.RaftClusterId, OffsetSource?.FormerRaftClusterId }
+            .Contains(registration.OffsetsRaftClusterId);
 
     /// <summary>Returns the stored positions, in the order of their slices.</summary>
     /// <exception cref="InvalidDataException">The offsets are corrupt.</exception>
@@ -197,17 +203,17 @@ internal sealed class ProjectionFolder
         }
     }
 
-    /// <inheritdoc cref="ReadPositions"/>
     /// <summary>Returns how far each range of slices has been handled in one cluster.</summary>
-    public List<SliceRangeOffset> ReadHandledOffsets(int cluster) =>
-        ReadPositions().ConvertAll(position => new SliceRangeOffset(position.Slices.Last, position.GetOffset(cluster)));
+    public List<SliceRangeOffset> ReadHandledOffsets(int clusterIndex) =>
+        ReadPositions().ConvertAll(position => new SliceRangeOffset(position.Slices.Last, position.GetOffset(clusterIndex)));
 
     /// <summary>
     /// Stores the source and, optionally, one position for all slices. Returns false if the keys have changed since this snapshot.
     /// </summary>
     public Task<bool> TrySetAsync(OffsetSource source, JournalPosition? position, CancellationToken stop)
     {
-        var text = FormattableString.Invariant($"{source.KeyPrefix} {source.RaftId} {source.Order} {source.FormerRaftId}");
+        var text = FormattableString.Invariant(
+            $"{source.KeyPrefix} {source.RaftClusterId} {source.LastResumeRequestId} {source.FormerRaftClusterId}");
         var writes = new StoreTransaction().Put(SourceKey, text);
         if (position is not null) WorkerOffsets.Replace(writes, OffsetPrefix, position);
         return TryCommitAsync(writes, stop);
@@ -237,8 +243,8 @@ internal sealed class ProjectionFolder
     private static async Task<bool> HasEventsAsync(JournalRouter journal, CancellationToken stop)
     {
         var ids = PersistenceKeys.WithPrefix(journal.Keys.Ids);
-        foreach (var part in (await journal.RequireAllAsync(stop).AnyContext()).Parts)
-            if (await new StoreReader(part.Unqueued).FindFirstAsync(ids, stop).AnyContext() is not null)
+        foreach (var cluster in (await journal.RequireAllAsync(stop).AnyContext()).Clusters)
+            if (await new StoreReader(cluster.UnqueuedStore).FindFirstAsync(ids, stop).AnyContext() is not null)
                 return true;
         return false;
     }
@@ -248,36 +254,37 @@ internal sealed class ProjectionFolder
     /// cluster was restored from a backup that predates its keys. If the journal is in the same cluster, it still names the ID from before
     /// the restore until its next write, and recording that ID makes the projection stop as after any restore.
     /// </summary>
-    private async Task<long> FindOriginAsync(ProjectionPlan plan, CancellationToken stop)
+    private async Task<long> FindOriginAsync(ProjectionSettings projection, CancellationToken stop)
     {
-        foreach (var part in (await plan.Journal.RequireAllAsync(stop).AnyContext()).Parts)
+        foreach (var cluster in (await projection.Journal.RequireAllAsync(stop).AnyContext()).Clusters)
         {
-            var stored = await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext();
-            if (stored.RaftId != RaftId) continue;
-            var metadata = new JournalMetadata(part.Unqueued, part.Keys, waitsForQuorum: false);
+            var registration = await ProjectionRegistration.ReadAsync(cluster, projection.Name, stop).AnyContext();
+            if (registration.RaftClusterId != RaftClusterId) continue;
+            var metadata = new JournalMetadata(cluster.UnqueuedStore, cluster.Keys);
             var (issued, _) = await metadata.ReadOffsetsAsync(stop).AnyContext();
 
             // Each restore starts a new era (a separate range of offsets), so several eras show an earlier restore. An era with marker zero
             // only holds the writes of plain transactions, and does not count.
-            var wasRestored = issued.ClusterId == RaftId && issued.Eras.Count(era => era.Marker != 0) > 1;
-            if (wasRestored && plan is { ContinuesAfterRestore: false, Database: null }) plan.Failed?.Invoke(new(NewAfterRestoreWarning));
+            var wasRestored = issued.ClusterId == RaftClusterId && issued.Eras.Count(era => era.Marker != 0) > 1;
+            if (wasRestored && projection is { ContinuesAfterRestore: false, Database: null })
+                projection.Failed?.Invoke(new(NewAfterRestoreWarning));
             if (issued.ClusterId != 0) return issued.ClusterId;
         }
 
-        return RaftId;
+        return RaftClusterId;
     }
 
-    /// <summary>Whether the stored offsets, which have no recorded source, could have been issued by the plan's journal.</summary>
-    private async Task<bool> BelongsToAsync(ProjectionPlan plan, CancellationToken stop)
+    /// <summary>Whether the stored offsets, which have no recorded source, could have been issued by the projection's journal.</summary>
+    private async Task<bool> BelongsToAsync(ProjectionSettings projection, CancellationToken stop)
     {
         var positions = ReadPositions();
-        var clusters = (await plan.Journal.RequireAllAsync(stop).AnyContext()).Parts.Length;
+        var clusterCount = (await projection.Journal.RequireAllAsync(stop).AnyContext()).Clusters.Length;
 
         // An unknown offset without a point to resume from cannot be explained by a restore, so it is another journal's.
-        for (var cluster = 0; cluster < clusters; cluster++)
-            if (await new LostOffsets(plan.Journal).FindAsync(positions, cluster, stop).AnyContext() is { ResumeOffset: 0 })
+        for (var clusterIndex = 0; clusterIndex < clusterCount; clusterIndex++)
+            if (await new LostOffsets(projection.Journal).FindAsync(positions, clusterIndex, stop).AnyContext() is { ResumeOffset: 0 })
                 return false;
-        return positions.TrueForAll(position => position.Offsets.Length <= clusters);
+        return positions.TrueForAll(position => position.Offsets.Length <= clusterCount);
     }
 
     private IEnumerable<StoreEntry> GetEntries(Bytes prefix) => _entries.Where(entry => entry.Key.Span.StartsWith(prefix.Span));

@@ -16,13 +16,10 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// newer map (the assignment of slices to clusters) and passes it to the new owner, so that the reassignment takes effect even if the
 /// process that began it has stopped. If the new owner does not know the ID yet, the writer first verifies the ID's last event in the
 /// former owner.
-/// <para>A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part
-/// (<c>JournalPart</c>). An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
-/// (<c>DeletedTo</c>).</para>
 /// </remarks>
-internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = IndexPacking.Auto)
+internal sealed class MultiClusterWriter(JournalRouter router, IndexPacking packing = IndexPacking.Auto)
 {
-    private readonly ConcurrentDictionary<JournalPart, ClusterPipeline> _pipelines = [];
+    private readonly ConcurrentDictionary<JournalClusterClient, ClusterPipeline> _pipelines = [];
 
     /// <summary>
     /// Stores a write, batched with those of other persistence IDs. The previous write of the same ID must have completed.
@@ -30,11 +27,11 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
     public async Task WriteAsync(RecordWrite write)
     {
         var attempt = write;
-        JournalPart? verifiedOwner = null;
+        JournalClusterClient? verifiedOwner = null;
         for (var attempts = 0; attempts < JournalRouter.MaxAttempts; attempts++)
         {
-            var view = await router.GetViewAsync(write.CancellationToken).AnyContext();
-            var owner = view.GetOwner(write.Id);
+            var topology = await router.GetTopologyAsync(write.CancellationToken).AnyContext();
+            var owner = topology.GetOwner(write.Id);
 
             // Tell the new owner that the ID's last event was verified in the former owner, so that it accepts the write.
             attempt.Continues = owner == verifiedOwner;
@@ -46,7 +43,7 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
             catch (StaleRouteException redirect)
             {
                 attempt = write.CopyForRetry();
-                if (await FollowRedirectAsync(view, attempt, redirect).AnyContext()) verifiedOwner = owner;
+                if (await FollowRedirectAsync(topology, attempt, redirect).AnyContext()) verifiedOwner = owner;
                 if (attempt.Task.IsCompleted) await attempt.Task.AnyContext();
             }
             finally
@@ -67,28 +64,29 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
         var waiting = new Queue<RecordWrite>(writes);
         while (WriteBatcher.TakeBatch(waiting) is { Count: > 0 } batch)
         {
-            Dictionary<string, JournalPart> verifiedOwner = [];
+            Dictionary<string, JournalClusterClient> verifiedOwner = [];
             for (var attempts = 0; batch.FindAll(write => !write.Task.IsCompleted) is { Count: > 0 } pending; attempts++)
             {
                 if (attempts == JournalRouter.MaxAttempts) throw JournalRouter.TooManyChanges();
-                var view = await router.GetViewAsync(CancellationToken.None).AnyContext();
-                foreach (var group in pending.GroupBy(write => view.GetOwner(write.Id)))
-                    await CommitAsync(view, group.Key, [.. group], verifiedOwner).AnyContext();
+                var topology = await router.GetTopologyAsync(CancellationToken.None).AnyContext();
+                foreach (var group in pending.GroupBy(write => topology.GetOwner(write.Id)))
+                    await CommitAsync(topology, group.Key, [.. group], verifiedOwner).AnyContext();
             }
 
             if (batch.Exists(write => !write.Task.IsCompletedSuccessfully)) return;
         }
     }
 
-    private ClusterPipeline GetPipeline(JournalPart part) =>
-        _pipelines.GetOrAdd(part, static (part, sharing) => new(part, sharing), sharing);
+    private ClusterPipeline GetPipeline(JournalClusterClient cluster) =>
+        _pipelines.GetOrAdd(cluster, static (cluster, packing) => new(cluster, packing), packing);
 
     /// <summary>
     /// Commits the writes of a batch that belong to one cluster, leaving redirected writes incomplete. If an ID's first write is
     /// redirected, its later writes wait too.
     /// </summary>
     private async Task CommitAsync(
-        JournalView view, JournalPart owner, List<RecordWrite> writes, Dictionary<string, JournalPart> verifiedOwner)
+        JournalTopology topology, JournalClusterClient owner, List<RecordWrite> writes,
+        Dictionary<string, JournalClusterClient> verifiedOwner)
     {
         var attempts = writes.ConvertAll(write => write.CopyForRetry());
         foreach (var attempt in attempts.DistinctBy(attempt => attempt.PersistenceId))
@@ -104,7 +102,7 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
                     continue;
                 }
 
-                if (await FollowRedirectAsync(view, write, redirect).AnyContext()) verifiedOwner[write.PersistenceId] = owner;
+                if (await FollowRedirectAsync(topology, write, redirect).AnyContext()) verifiedOwner[write.PersistenceId] = owner;
                 if (!write.Task.IsCompleted) break;
             }
         }
@@ -114,25 +112,25 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
     /// Handles a redirect before the next attempt. Returns true if the write may continue from the ID's last event in the former owner. If
     /// that event is not the one that the writer knows, the write is rejected.
     /// </summary>
-    private async Task<bool> FollowRedirectAsync(JournalView view, RecordWrite write, StaleRouteException redirect)
+    private async Task<bool> FollowRedirectAsync(JournalTopology topology, RecordWrite write, StaleRouteException redirect)
     {
         // OtherCluster means that the cluster does not own the slice. EarlierHead means that it does, but that the ID may have events in a
         // former owner.
-        if (redirect.Result == AppendResult.OtherCluster && view == router.Current)
-            await GetPipeline(view.GetOwner(write.Id)).SyncMapAsync(router, view).AnyContext();
+        if (redirect.Result == AppendResult.OtherCluster && topology == router.Topology)
+            await GetPipeline(topology.GetOwner(write.Id)).SyncMapAsync(router, topology).AnyContext();
         if (redirect.Result != AppendResult.EarlierHead) return false;
         try
         {
-            var location = await IdLocation.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
+            var location = await IdLocation.FindAsync(router, topology, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
             var earlier = location.Record;
 
             // The stored history must end where the write expects, and must not be in the middle of an import (Head below ImportedTo) or an
             // erasure. Its last event must also have the expected writer (a hash of the actor incarnation), unless the stored writer is
             // unknown (zero) or the write expects none (null).
             var isKnown = earlier.Head == write.KnownHighest && earlier.Head >= earlier.ImportedTo && !earlier.IsErasing
-                && (earlier.Writer == 0 || (write.KnownWriter ?? earlier.Writer) == earlier.Writer);
+                && (earlier.Writer == 0 || (write.KnownWriterHash ?? earlier.Writer) == earlier.Writer);
             if (!isKnown) write.Reject(earlier);
-            if (isKnown && !location.IsAtOwner && earlier.Writer != 0) await TryMoveAsync(view, write).AnyContext();
+            if (isKnown && !location.IsAtOwner && earlier.Writer != 0) await TryMoveAsync(topology, write).AnyContext();
             return isKnown;
         }
         catch (StaleRouteException)
@@ -145,11 +143,11 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
     /// Copies the ID's record to the new owner before the write, so that the new owner also learns who wrote the last event. With the
     /// sequence number alone, it could not notice if a restore of the former owner brought back a different history of the same length.
     /// </summary>
-    private async Task TryMoveAsync(JournalView view, RecordWrite write)
+    private async Task TryMoveAsync(JournalTopology topology, RecordWrite write)
     {
         try
         {
-            await new RecordMover(router) { IsForWrite = true }.MoveAsync(view, write.Id, write.CancellationToken).AnyContext();
+            await new IdRecordMover(router) { IsForWrite = true }.MoveAsync(topology, write.Id, write.CancellationToken).AnyContext();
         }
         catch (QuorumException)
         {
@@ -161,13 +159,13 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
     private sealed class ClusterPipeline
     {
         private readonly Lock _gate = new();
-        private readonly JournalPart _part;
+        private readonly JournalClusterClient _cluster;
         private Task _mapSync = Task.CompletedTask;
 
-        public ClusterPipeline(JournalPart part, IndexPacking sharing)
+        public ClusterPipeline(JournalClusterClient cluster, IndexPacking packing)
         {
-            _part = part;
-            Committer = new(part.Urgent, part.Keys, sharing) { ShareId = part.IsMapped ? part.Cluster.Id : null };
+            _cluster = cluster;
+            Committer = new(cluster.UrgentStore, cluster.Keys, packing) { ClusterIdInMap = cluster.HasMap ? cluster.MapEntry.Id : null };
             Batcher = new(Committer);
         }
 
@@ -176,11 +174,11 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
         public WriteBatcher Batcher { get; }
 
         /// <summary>Synchronizes the map with the cluster. Writes that are redirected at the same time share one exchange.</summary>
-        public Task SyncMapAsync(JournalRouter router, JournalView view)
+        public Task SyncMapAsync(JournalRouter router, JournalTopology topology)
         {
             lock (_gate)
             {
-                if (_mapSync.IsCompleted) _mapSync = Scheduler.Run(() => router.SyncMapAsync(view, _part, CancellationToken.None));
+                if (_mapSync.IsCompleted) _mapSync = Scheduler.Run(() => router.SyncMapAsync(topology, _cluster, CancellationToken.None));
                 return _mapSync;
             }
         }

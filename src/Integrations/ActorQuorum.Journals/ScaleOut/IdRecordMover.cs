@@ -15,19 +15,12 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// <list type="number">
 /// <item>List the IDs of the moved slices that have a record or snapshots in a former owner.</item>
 /// <item>Copy each record, adding which clusters hold the ID's earlier events and snapshots.</item>
-/// <item>Mark the slices as settled in the new owner. From then on, an ID without a record is known to be new, and no former owner is
-/// consulted for it.</item>
+/// <item>Mark the slices as settled (completely copied) in the new owner. From then on, an ID without a record is known to be new, and no
+/// former owner is consulted for it.</item>
 /// </list>
 /// Several processes can do this concurrently.
-/// <para>Terms:</para>
-/// <list type="bullet">
-/// <item>A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part
-/// (<c>JournalPart</c>).</item>
-/// <item>Throwing <c>StaleRouteException</c> makes the router retry the operation with the newest map.</item>
-/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
-/// </list>
 /// </remarks>
-internal sealed class RecordMover(JournalRouter router)
+internal sealed class IdRecordMover(JournalRouter router)
 {
     private const int PageIds = 256;
     private const int MaxConcurrentIds = 64;
@@ -42,10 +35,10 @@ internal sealed class RecordMover(JournalRouter router)
     public bool IsForWrite { get; init; }
 
     /// <summary>
-    /// Periodically settles the slices that an interrupted command or a restore has left unsettled. It sends no requests
+    /// Periodically completes the moves that an interrupted command or a restore has left unfinished. It sends no requests
     /// for a journal on a single cluster.
     /// </summary>
-    public async Task KeepSettledAsync(CancellationToken stop)
+    public async Task KeepCompletingMovesAsync(CancellationToken stop)
     {
         var backoff = new Backoff(s_firstCheck, s_checkPeriod);
         while (true)
@@ -54,29 +47,30 @@ internal sealed class RecordMover(JournalRouter router)
             if (stop.IsCancellationRequested) return;
 
             // Ignore failures, because the actors report a cluster's errors themselves.
-            if (router.Current?.Map is not null) await SettleAsync(stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            if (router.Topology?.Map is not null) await CompleteMovesAsync(stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>Settles the slices of every cluster.</summary>
-    public async Task SettleAsync(CancellationToken cancellationToken)
+    public async Task CompleteMovesAsync(CancellationToken cancellationToken)
     {
-        var view = await router.GetViewAsync(cancellationToken).AnyContext();
-        if (view.Map is null) view = await router.RequireAllAsync(cancellationToken).AnyContext();
-        for (var cluster = 0; cluster < view.Map?.Clusters.Length; cluster++) await SettleAsync(cluster, cancellationToken).AnyContext();
+        var topology = await router.GetTopologyAsync(cancellationToken).AnyContext();
+        if (topology.Map is null) topology = await router.RequireAllAsync(cancellationToken).AnyContext();
+        for (var clusterIndex = 0; clusterIndex < topology.Map?.Clusters.Length; clusterIndex++)
+            await CompleteMovesAsync(clusterIndex, cancellationToken).AnyContext();
     }
 
-    /// <summary>Settles the owner of a persistence ID's slice, so that no late copy of the ID's record can arrive afterwards.</summary>
-    public async Task SettleSliceAsync(KeyName id, CancellationToken cancellationToken)
+    /// <summary>Completes the moves to a persistence ID's owner, so that no late copy of the ID's record can arrive afterwards.</summary>
+    public async Task CompleteMovesToOwnerAsync(KeyName id, CancellationToken cancellationToken)
     {
-        var view = await router.GetViewAsync(cancellationToken).AnyContext();
-        if (view.GetChain(id) is [var owner, _, ..]) await SettleAsync(view.Parts.IndexOf(owner), cancellationToken).AnyContext();
+        var topology = await router.GetTopologyAsync(cancellationToken).AnyContext();
+        if (topology.GetOwnerHistory(id) is [var owner, _, ..])
+            await CompleteMovesAsync(topology.Clusters.IndexOf(owner), cancellationToken).AnyContext();
     }
 
     /// <summary>Copies the record of one persistence ID to its owner.</summary>
-    public async Task MoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    public async Task MoveAsync(JournalTopology topology, KeyName id, CancellationToken cancellationToken)
     {
-        var (location, snapshotClusters, newestSnapshot) = await FindInFormerOwnersAsync(view, id, cancellationToken).AnyContext();
+        var (location, snapshotClusters, newestSnapshot) = await FindInFormerOwnersAsync(topology, id, cancellationToken).AnyContext();
 
         // No former owner has a record or a snapshot of the ID, so there is nothing to copy.
         if (location is null && snapshotClusters == 0) return;
@@ -90,12 +84,12 @@ internal sealed class RecordMover(JournalRouter router)
         if (location is { Record.IsErasing: false } && (!IsForWrite || record.DeletedTo != location.Record.DeletedTo))
         {
             var found = new DeleteEventsStep(id, location.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
-            var result = await location.Part.ChangeAsync(found, cancellationToken).AnyContext();
+            var result = await location.Cluster.ChangeAsync(found, cancellationToken).AnyContext();
             if (result != ChangeResult.Done) throw new StaleRouteException();
         }
 
         var storeRecord = new StoreIdRecordStep(persistenceId, id, record with { SnapshotClusters = snapshotClusters }, IsImport: false);
-        await view.GetOwner(id).ChangeAsync(storeRecord, cancellationToken).AnyContext();
+        await topology.GetOwner(id).ChangeAsync(storeRecord, cancellationToken).AnyContext();
     }
 
     /// <summary>
@@ -104,58 +98,57 @@ internal sealed class RecordMover(JournalRouter router)
     /// </summary>
     public async Task<IdLocation> CompleteAsync(IdLocation location, CancellationToken cancellationToken)
     {
-        var (view, part, id, record) = location;
+        var (topology, cluster, id, record) = location;
 
-        // The ID is moving if its chain (the owner and the former owners) has several clusters, and its slice is not known to be settled. A
-        // record's Earlier names the cluster with the earlier events, and is set only once the record has been copied.
-        var isMoving = view.GetChain(id).Count > 1 && part.Share?.IsSettled(Slices.Of(id)) != true;
+        // The ID is moving if it has had several owners, and its current owner may still lack records. A record's Earlier names the cluster
+        // with the earlier events, and is set only once the record has been copied.
+        var isMoving = topology.GetOwnerHistory(id).Count > 1 && !cluster.HasAllRecordsFor(id);
         if (!isMoving || !location.IsAtOwner || record.Earlier is not null) return location;
-        var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext();
-        var (idEntry, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
+        var reads = await ConfirmedReads.OpenAsync(router, topology, cluster, isUrgent: false, cancellationToken).AnyContext();
+        var (idEntry, _) = await reads.Reader.GetAsync(cluster.Keys.Id(id), cancellationToken).AnyContext();
 
         // Zero means that the ID began in this cluster, so no former owner has a record of it.
         if (Head.DecodeEarlier(idEntry) == 0) return location;
-        await MoveAsync(view, id, cancellationToken).AnyContext();
-        var current = await IdLocation.FindAsync(router, view, id, isUrgent: false, cancellationToken).AnyContext();
+        await MoveAsync(topology, id, cancellationToken).AnyContext();
+        var current = await IdLocation.FindAsync(router, topology, id, isUrgent: false, cancellationToken).AnyContext();
         return current.Record.CreatedAt == record.CreatedAt ? current : throw new StaleRouteException();
     }
 
-    private Task<bool> SettleAsync(int cluster, CancellationToken cancellationToken) => router.RunAsync(
-        async view =>
+    private Task<bool> CompleteMovesAsync(int clusterIndex, CancellationToken cancellationToken) => router.RunAsync(
+        async topology =>
         {
-            var owner = view.Parts[cluster];
-            await router.SyncMapAsync(view, owner, cancellationToken).AnyContext();
+            var owner = topology.Clusters[clusterIndex];
+            await router.SyncMapAsync(topology, owner, cancellationToken).AnyContext();
 
-            // The share is the cluster's own record of its slices, and of which ones are settled.
-            var share = (await router.VerifyAsync(owner, cancellationToken).AnyContext())!;
-            if (share.Version != view.Version) throw new StaleRouteException();
-            var slices = view.Map!.GetSlicesOf(cluster).Where(slice => !share.IsSettled(slice)).ToHashSet();
-            if (slices.Count == 0 && share.Settled is not null) return true;
-            var formerOwners = slices.SelectMany(slice => view.Map.GetChain(slice).Skip(1)).Distinct().Order().ToList();
+            var assignment = (await router.VerifyAsync(owner, cancellationToken).AnyContext())!;
+            if (assignment.Version != topology.Version) throw new StaleRouteException();
+            var slices = topology.Map!.GetSlicesOf(clusterIndex).Where(slice => !assignment.IsSettled(slice)).ToHashSet();
+            if (slices.Count == 0 && assignment.Settled is not null) return true;
+            var formerOwners = slices.SelectMany(slice => topology.Map.GetChain(slice).Skip(1)).Distinct().Order().ToList();
             foreach (var former in formerOwners)
             {
-                await foreach (var ids in ListIdsAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
-                    await Task.WhenAll(ids.Select(id => MoveOrBlockAsync(view, id, cancellationToken))).AnyContext();
+                await foreach (var ids in ListIdsAsync(topology, topology.Clusters[former], slices, cancellationToken).AnyContext())
+                    await Task.WhenAll(ids.Select(id => MoveOrBlockAsync(topology, id, cancellationToken))).AnyContext();
             }
 
-            var result = await owner.ChangeAsync(new SettleSlicesStep(view.Version, share.RaftId), cancellationToken).AnyContext();
+            var result = await owner.ChangeAsync(new SettleSlicesStep(topology.Version, assignment.RaftId), cancellationToken).AnyContext();
             return result == ChangeResult.Outdated ? throw new StaleRouteException() : true;
         },
         cancellationToken);
 
     /// <summary>
-    /// Copies one record. A corrupt persistence ID must not keep all others unsettled, so it gets a record that requires it to be erased.
+    /// Copies one record. A corrupt persistence ID must not hold up the whole move, so it gets a record that requires it to be erased.
     /// </summary>
-    private async Task MoveOrBlockAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    private async Task MoveOrBlockAsync(JournalTopology topology, KeyName id, CancellationToken cancellationToken)
     {
         try
         {
-            await MoveAsync(view, id, cancellationToken).AnyContext();
+            await MoveAsync(topology, id, cancellationToken).AnyContext();
         }
         catch (InvalidDataException)
         {
             var erasureRequired = new StoreIdRecordStep("", id, IdRecord.None with { IsErasing = true }, IsImport: false);
-            await view.GetOwner(id).ChangeAsync(erasureRequired, cancellationToken).AnyContext();
+            await topology.GetOwner(id).ChangeAsync(erasureRequired, cancellationToken).AnyContext();
         }
     }
 
@@ -163,10 +156,11 @@ internal sealed class RecordMover(JournalRouter router)
     /// Lists, in batches, the persistence IDs that have a record in a former owner, and then those that have snapshots there.
     /// </summary>
     private async IAsyncEnumerable<KeyName[]> ListIdsAsync(
-        JournalView view, JournalPart former, HashSet<int> slices, [EnumeratorCancellation] CancellationToken cancellationToken)
+        JournalTopology topology, JournalClusterClient former, HashSet<int> slices,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await router.VerifyAsync(former, cancellationToken).AnyContext();
-        var reader = (await ConfirmedReads.OpenAsync(router, view, former, isUrgent: false, cancellationToken).AnyContext()).Reader;
+        var reader = (await ConfirmedReads.OpenAsync(router, topology, former, isUrgent: false, cancellationToken).AnyContext()).Reader;
 
         // The key kind 'h' holds one record per persistence ID.
         var heads = former.Keys.Key('h');
@@ -189,27 +183,27 @@ internal sealed class RecordMover(JournalRouter router)
     /// Returns the ID's newest record in a former owner, a bit mask of the clusters that hold its snapshots, and the newest snapshot's
     /// sequence number.
     /// </summary>
-    private async Task<(IdLocation? Place, long SnapshotClusters, long NewestSnapshot)> FindInFormerOwnersAsync(
-        JournalView view, KeyName id, CancellationToken cancellationToken)
+    private async Task<(IdLocation? Location, long SnapshotClusters, long NewestSnapshot)> FindInFormerOwnersAsync(
+        JournalTopology topology, KeyName id, CancellationToken cancellationToken)
     {
         IdLocation? location = null;
-        var clusters = 0L;
+        var clusterMask = 0L;
         var newest = 0L;
-        foreach (var former in view.GetChain(id).Skip(1))
+        foreach (var former in topology.GetOwnerHistory(id).Skip(1))
         {
-            var reads = await ConfirmedReads.OpenAsync(router, view, former, isUrgent: IsForWrite, cancellationToken).AnyContext();
+            var reads = await ConfirmedReads.OpenAsync(router, topology, former, isUrgent: IsForWrite, cancellationToken).AnyContext();
             var record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
-            if (record.CreatedAt != 0) location ??= new(view, former, id, record);
+            if (record.CreatedAt != 0) location ??= new(topology, former, id, record);
             if (await reads.Reader.FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken).AnyContext() is { } key)
             {
-                clusters |= 1L << view.Parts.IndexOf(former);
+                clusterMask |= 1L << topology.Clusters.IndexOf(former);
                 newest = Math.Max(newest, PersistenceKeys.GetSnapshotSequenceNr(key));
             }
 
-            if (reads.IsSettled(id)) return (location, clusters | record.SnapshotClusters, newest);
+            if (reads.HasAllRecordsFor(id)) return (location, clusterMask | record.SnapshotClusters, newest);
         }
 
-        return (location, clusters, newest);
+        return (location, clusterMask, newest);
     }
 
     /// <summary>
@@ -219,16 +213,17 @@ internal sealed class RecordMover(JournalRouter router)
     private async Task<(string PersistenceId, IdRecord Record)> BuildMovedRecordAsync(
         IdLocation location, long newestSnapshot, CancellationToken cancellationToken)
     {
-        var (view, part, id, record) = location;
-        var reader = (await ConfirmedReads.OpenAsync(router, view, part, isUrgent: IsForWrite, cancellationToken).AnyContext()).Reader;
-        var (idEntry, _) = await reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
+        var (topology, cluster, id, record) = location;
+        var reader = (await ConfirmedReads.OpenAsync(router, topology, cluster, isUrgent: IsForWrite, cancellationToken).AnyContext())
+            .Reader;
+        var (idEntry, _) = await reader.GetAsync(cluster.Keys.Id(id), cancellationToken).AnyContext();
         var persistenceId = id.Text ?? (idEntry is null ? "" : new PackedReader(idEntry).Text());
         if (record.IsSnapshotColocated)
         {
             // The record says that the snapshot which replaces the deleted events is in the same cluster, which is no longer true after the
             // move. Keep requiring a snapshot if one exists, or if a delete marker (a key that a delete leaves in a former owner) shows
             // that a newer snapshot in the new owner has replaced it. Otherwise the snapshot was deleted on purpose.
-            var (deleteMarker, _) = await reader.GetAsync(part.Keys.DeleteMarkerKey(id), cancellationToken).AnyContext();
+            var (deleteMarker, _) = await reader.GetAsync(cluster.Keys.DeleteMarkerKey(id), cancellationToken).AnyContext();
             record = record
                 with { IsSnapshotColocated = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || deleteMarker is not null };
         }
@@ -236,21 +231,23 @@ internal sealed class RecordMover(JournalRouter router)
         // Such a delete is recorded only in marker keys. If those show that a restore has lost the snapshot that replaced the events,
         // require that snapshot, so that a recovery fails instead of producing a wrong state.
         if (record is { DeletedTo: > 0, NeedsSnapshot: false }
-            && await DeleteMarkers.FindLossAsync(view, id, cancellationToken).AnyContext() is not null)
+            && await DeleteMarkers.FindLossAsync(topology, id, cancellationToken).AnyContext() is not null)
             record = record with { NeedsSnapshot = true };
 
         // The ID wrote no events in this cluster, so its link to the earlier cluster stays valid.
         if (record.Earlier?.Head == record.Head) return (persistenceId, record);
 
-        var (oldest, _) = await reader.RangeAsync(StoreReader.Request(part.Keys.Records(id, 0), 1), cancellationToken).AnyContext();
+        var (oldest, _) = await reader.RangeAsync(StoreReader.Request(cluster.Keys.Records(id, 0), 1), cancellationToken).AnyContext();
         var beganHere = Head.DecodeEarlier(idEntry) == 0;
 
         // The ID wrote to this cluster and moved on before its record arrived here, so a delete may be recorded only in a still earlier
         // cluster. Carry that delete along, because the copied record counts as complete.
         if (record.Earlier is null && !beganHere)
         {
-            var chain = await new ChainReader(router, IsForWrite).FindChainAsync(location, 1, record.Head, cancellationToken).AnyContext();
-            if (chain.UnmovedRecord is { } unmoved) record = record.Delete(unmoved.DeletedTo, unmoved.DeletedWriter, needsSnapshot: true);
+            var placement = await new MultiClusterEventReader(router, IsForWrite).FindPlacementAsync(
+                location, 1, record.Head, cancellationToken).AnyContext();
+            if (placement.UnmovedRecord is { } unmoved)
+                record = record.Delete(unmoved.DeletedTo, unmoved.DeletedWriter, needsSnapshot: true);
         }
 
         // If no event is left here, all are deleted. If the ID began here, the events before the first stored one are deleted. Otherwise
@@ -261,12 +258,12 @@ internal sealed class RecordMover(JournalRouter router)
         if (deletedTo > record.DeletedTo)
         {
             var needsSnapshot = newestSnapshot >= deletedTo
-                || await DeleteMarkers.FindLossAsync(view, id, cancellationToken).AnyContext() is not null;
+                || await DeleteMarkers.FindLossAsync(topology, id, cancellationToken).AnyContext() is not null;
             record = record.Delete(deletedTo, writer: 0, needsSnapshot);
         }
 
         // Link the new record to the cluster with the earlier events, or to Nowhere if none are left.
-        var cluster = oldest.Kvs.Count == 0 && beganHere ? EarlierEvents.Nowhere : view.Parts.IndexOf(part);
-        return (persistenceId, record with { Earlier = new(cluster, record.Head, record.Writer, record.CreatedAt) });
+        var clusterIndex = oldest.Kvs.Count == 0 && beganHere ? EarlierEvents.Nowhere : topology.Clusters.IndexOf(cluster);
+        return (persistenceId, record with { Earlier = new(clusterIndex, record.Head, record.Writer, record.CreatedAt) });
     }
 }

@@ -10,30 +10,30 @@ namespace ActorQuorum.Journals.Slicing;
 /// client for each cluster. <see cref="JournalRouter"/> routes requests by it, and replaces it when it learns of a newer map.
 /// </summary>
 /// <param name="map">The map, or null for a journal on a single cluster.</param>
-/// <param name="parts">The clients of the clusters, by cluster number.</param>
+/// <param name="clusters">The clients of the clusters, by cluster number.</param>
 #pragma warning disable CA1001 // The token source uses neither a wait handle nor a timer.
-internal sealed class JournalView(JournalMap? map, ImmutableArray<JournalPart> parts)
+internal sealed class JournalTopology(JournalMap? map, ImmutableArray<JournalClusterClient> clusters)
 #pragma warning restore CA1001
 {
     private readonly CancellationTokenSource _outdated = new();
 
     public JournalMap? Map => map;
 
-    public ImmutableArray<JournalPart> Parts => parts;
+    public ImmutableArray<JournalClusterClient> Clusters => clusters;
 
     public long Version => map?.Version ?? 0;
 
     /// <summary>Cancelled when the process has learned a newer map.</summary>
     public CancellationToken Outdated => _outdated.Token;
 
-    public JournalPart GetOwner(KeyName id) => parts[map?.GetOwner(Slices.Of(id)) ?? 0];
+    public JournalClusterClient GetOwner(KeyName id) => clusters[map?.GetOwner(Slices.Of(id)) ?? 0];
 
     /// <inheritdoc cref="JournalMap.GetChain"/>
-    public IReadOnlyList<JournalPart> GetChain(KeyName id) =>
-        map is null ? parts : [.. map.GetChain(Slices.Of(id)).Select(cluster => parts[cluster])];
+    public IReadOnlyList<JournalClusterClient> GetOwnerHistory(KeyName id) =>
+        map is null ? clusters : [.. map.GetChain(Slices.Of(id)).Select(clusterIndex => clusters[clusterIndex])];
 
     /// <summary>Returns the numbers of the clusters that can have events of <paramref name="slices"/>.</summary>
-    public List<int> FindClusters(SliceRange slices) =>
+    public List<int> FindClusterIndexes(SliceRange slices) =>
         map is null ? [0] : [.. Enumerable.Range(slices.First, slices.Last - slices.First + 1).SelectMany(map.GetChain).Distinct().Order()];
 
     public Task MarkOutdatedAsync() => _outdated.SignalAsync();

@@ -1,0 +1,130 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Journals.Writing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Slicing;
+
+/// <summary>The client for one cluster of a journal, which can be spread over several clusters.</summary>
+/// <remarks>
+/// It offers the cluster's store at three priorities, and reads and updates two keys that a cluster of a sharded journal stores:
+/// <list type="bullet">
+/// <item>The map assigns slices (hash partitions of the persistence IDs) to clusters. Every cluster has a copy.</item>
+/// <item>The slice assignment (<see cref="JournalShare"/>) holds this cluster's own identity, its slices and its map version.</item>
+/// </list>
+/// </remarks>
+internal sealed class JournalClusterClient
+{
+    private readonly ClusterConnections _connections;
+    private readonly Func<JournalClusterClient, Task> _onMisrouted;
+
+    /// <summary>Creates the client. It connects on first use.</summary>
+    /// <param name="router">The journal and its connections.</param>
+    /// <param name="entry">The cluster.</param>
+    /// <param name="hasMap">False for the only cluster of a journal that has no map.</param>
+    /// <param name="onMisrouted">Refreshes the map after the cluster has rejected a request as misrouted.</param>
+    /// <param name="onNoResponse">Called when the cluster does not respond.</param>
+    public JournalClusterClient(
+        JournalRouter router, JournalCluster entry, bool hasMap, Func<JournalClusterClient, Task> onMisrouted, Action onNoResponse)
+    {
+        _connections = router.Connections;
+        _onMisrouted = onMisrouted;
+        Keys = router.Keys;
+        MapEntry = entry;
+        HasMap = hasMap;
+        Replacement = new(router, this);
+        UrgentStore = Open(isUrgent: true);
+        Store = Open(isUrgent: false);
+        UnqueuedStore = Open(isUrgent: null);
+
+        // An isUrgent of null opens the store without a queue. The circuit breaker (Outage) and the replacement check send their own
+        // requests through that store, so it has neither of them.
+        QuorumStore Open(bool? isUrgent) =>
+            new(new JournalClusterGateway(entry.Name, hasMap, () => Connect(isUrgent), () => onMisrouted(this))
+        {
+            Outage = hasMap && isUrgent == true ? new(() => ReadAssignmentAsync(CancellationToken.None)) : null,
+            OnNoResponse = onNoResponse,
+            Replacement = hasMap && isUrgent is not null ? Replacement : null,
+        });
+    }
+
+    public PersistenceKeys Keys { get; }
+
+    public JournalCluster MapEntry { get; }
+
+    public string Name => MapEntry.Name;
+
+    /// <summary>Whether the journal has a map, which it gets when a second cluster is added.</summary>
+    public bool HasMap { get; }
+
+    /// <summary>Detects that this client has reached an old instance of the cluster, which a restored one has replaced.</summary>
+    public ReplacementCheck Replacement { get; }
+
+    /// <summary>The store for writes and recoveries, which block an actor and therefore have their own queue.</summary>
+    public QuorumStore UrgentStore { get; }
+
+    /// <summary>The store for all other queued requests, such as queries, snapshots and deletes.</summary>
+    public QuorumStore Store { get; }
+
+    /// <summary>Coalesces the reads of the journal's metadata, which every live query repeats after each change.</summary>
+    public CoalescedRead SharedMetadataRead => field ??= new(Store, JournalMetadata.GetRange(Keys));
+
+    /// <summary>The store for health checks and changes of the map, which must not wait behind a burst of requests.</summary>
+    public QuorumStore UnqueuedStore { get; }
+
+    /// <summary>The assignment that the router has last verified, or null.</summary>
+    public JournalShare? VerifiedAssignment { get; set; }
+
+    /// <summary>Reads from <see cref="Store"/>.</summary>
+    public StoreReader Reader => field ??= new(Store);
+
+    public QuorumStore GetStore(bool isUrgent) => isUrgent ? UrgentStore : Store;
+
+    /// <summary>Whether this cluster is known to have received all records of the ID's slice from its former owners.</summary>
+    public bool HasAllRecordsFor(KeyName id) => VerifiedAssignment?.IsSettled(Slices.Of(id)) == true;
+
+    /// <summary>Reads the key of the slice assignment, from <see cref="UnqueuedStore"/> unless another store is given.</summary>
+    public async Task<RangeResponse> ReadAssignmentAsync(CancellationToken cancellationToken, QuorumStore? store = null) =>
+        (await (store ?? UnqueuedStore).RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext()).Response;
+
+    /// <summary>Returns the assignment in a response, or null if the cluster has none.</summary>
+    public JournalShare? FindAssignment(RangeResponse found) => found.Kvs.FirstOrDefault(entry => entry.Key == Keys.Share) is { } stored
+        ? JournalShare.Decode(stored.Key.Span, stored.Value.Span)
+        : null;
+
+    public async Task<JournalMap?> ReadMapAsync(CancellationToken cancellationToken) =>
+        (await new StoreReader(UnqueuedStore).GetAsync(Keys.Map, cancellationToken).AnyContext()).Entry is { } stored
+            ? JournalMap.Decode(stored.Key.Span, stored.Value.Span)
+            : null;
+
+    public async Task<bool> HasDataAsync(CancellationToken cancellationToken) =>
+        await new StoreReader(UnqueuedStore).FindFirstAsync(Keys.Data, cancellationToken).AnyContext() is not null;
+
+    /// <summary>Returns the ID of the Raft cluster that sent a response. A restore changes this ID.</summary>
+    public long GetRaftClusterId(RangeResponse found) => (long)(found.Header?.ClusterId ?? UnqueuedStore.Gateway.ClusterId);
+
+    /// <summary>Sends a change of the map. Read the assignment afterwards to see whether it took effect.</summary>
+    public async Task ChangeAsync(MapStep step, JournalMap map, CancellationToken cancellationToken)
+    {
+        var request = new MapChange(Keys, step, MapEntry.Id, map).Encode();
+        await UnqueuedStore.ExecuteAsync(Commands.CommandKind.MapJournal, request, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Sends a change to the state of a persistence ID or projection.</summary>
+    /// <exception cref="StaleRouteException">The cluster has a newer map.</exception>
+    public async Task<ChangeResult> ChangeAsync(IJournalStep step, CancellationToken cancellationToken)
+    {
+        var request = new JournalChange(Keys, HasMap ? MapEntry.Id : 0, step).Encode();
+        var response = await Store.ExecuteAsync(Commands.CommandKind.ChangeJournal, request, cancellationToken).AnyContext();
+        if ((ChangeResult)response.Span[0] != ChangeResult.OtherCluster) return (ChangeResult)response.Span[0];
+        await _onMisrouted(this).AnyContext();
+        throw new StaleRouteException();
+    }
+
+    private IStoreGateway Connect(bool? isUrgent)
+    {
+        var (store, queue) = _connections.Get(MapEntry);
+        return (isUrgent is { } urgent ? queue.Open(store, urgent) : store).Gateway;
+    }
+}
