@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
 
 namespace ActorQuorum.Cli.Bench;
 
@@ -54,7 +53,7 @@ internal sealed partial class LoadConnection
                 break;
             case FrameKind.ResetStream:
                 var errorCode = BinaryPrimitives.ReadInt32BigEndian(payload);
-                var reason = string.Create(CultureInfo.InvariantCulture, $"the server reset the stream: HTTP/2 error {errorCode}");
+                var reason = $"the server reset the stream: HTTP/2 error {errorCode}";
                 CompleteRequest(stream, -1, reason, load, measureFrom);
                 break;
             case FrameKind.Settings when (flags & Acknowledgement) == 0:

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
-using System.Globalization;
 using System.Net.Sockets;
 
 namespace ActorQuorum.Cli.Bench;
@@ -233,7 +232,7 @@ internal sealed partial class LoadConnection
         {
             _hasFailed = true;
             Counts.RecordFailure(
-                $"{_target.Address}: {message ?? string.Create(CultureInfo.InvariantCulture, $"gRPC status {status}")}", 1);
+                $"{_target.Address}: {message ?? $"gRPC status {status}"}", 1);
         }
 
         // A response that is shorter than a value means that the key was not found.

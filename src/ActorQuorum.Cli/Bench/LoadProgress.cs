@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>Shows the progress of a benchmark in one line on standard error, but only on a terminal.</summary>
@@ -23,10 +21,8 @@ internal sealed class LoadProgress(TextWriter terminal, bool isShown)
         var all = counts.GetAllLatencies();
         var rate = (all.Count - _lastCount) / Math.Max(0.001, (elapsed - _lastTime).TotalSeconds);
         (_lastTime, _lastCount) = (elapsed, all.Count);
-        terminal.Write(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{EraseLine}{elapsed.TotalSeconds,5:0.0} s  {rate,8:N0}/s  p50 {Show(all, 0.5)}  p99 {Show(all, 0.99)}  "
-            + $"max {LoadReport.FormatTime(all.MaxMicroseconds)}  {counts.Errors:N0} errors  {openConnections} connections"));
+        terminal.Write($"{EraseLine}{elapsed.TotalSeconds,5:0.0} s  {rate,8:N0}/s  p50 {Show(all, 0.5)}  p99 {Show(all, 0.99)}  "
+            + $"max {LoadReport.FormatTime(all.MaxMicroseconds)}  {counts.Errors:N0} errors  {openConnections} connections");
     }
 
     public void End()

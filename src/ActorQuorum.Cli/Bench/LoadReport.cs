@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
@@ -22,11 +21,11 @@ internal static class LoadReport
 
     public static string FormatTime(long microseconds) => microseconds switch
     {
-        < 1_000 => FormattableString.Invariant($"{microseconds} µs"),
-        < 10_000 => FormattableString.Invariant($"{microseconds / 1e3:0.00} ms"),
-        < 100_000 => FormattableString.Invariant($"{microseconds / 1e3:0.0} ms"),
-        < 1_000_000 => FormattableString.Invariant($"{microseconds / 1e3:0} ms"),
-        _ => FormattableString.Invariant($"{microseconds / 1e6:0.00} s"),
+        < 1_000 => $"{microseconds} µs",
+        < 10_000 => $"{microseconds / 1e3:0.00} ms",
+        < 100_000 => $"{microseconds / 1e3:0.0} ms",
+        < 1_000_000 => $"{microseconds / 1e3:0} ms",
+        _ => $"{microseconds / 1e6:0.00} s",
     };
 
     private static IEnumerable<(string Name, LatencyHistogram Latencies)> Rows(LoadResult result)
@@ -40,10 +39,8 @@ internal static class LoadReport
     private static void PrintTable(LoadResult result)
     {
         var plan = result.Plan;
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{plan.Clients} clients over {result.OpenConnections} open connections to {string.Join(", ", plan.Endpoints)}; "
-            + $"values of {plan.ValueBytes} bytes, {plan.Keys:N0} keys, {result.Elapsed.TotalSeconds:0.0} s"));
+        Console.WriteLine($"{plan.Clients} clients over {result.OpenConnections} open connections to {string.Join(", ", plan.Endpoints)}; "
+            + $"values of {plan.ValueBytes} bytes, {plan.Keys:N0} keys, {result.Elapsed.TotalSeconds:0.0} s");
         var table = Tables.Create(["", "requests", "per second", .. Percentiles.Select(percentile => percentile.Name), "max", "mean"]);
         for (var column = 1; column < table.Columns.Count; column++) table.Columns[column].RightAligned();
         foreach (var (name, latencies) in Rows(result))
@@ -74,21 +71,19 @@ internal static class LoadReport
     {
         foreach (var (name, latencies) in Rows(result))
         {
-            Line($"{name}.requests: {latencies.Count}");
-            Line($"{name}.per-second: {Rate(latencies, result):0.0}");
+            Console.WriteLine($"{name}.requests: {latencies.Count}");
+            Console.WriteLine($"{name}.per-second: {Rate(latencies, result):0.0}");
             foreach (var (percentile, fraction) in Percentiles)
-                Line($"{name}.{percentile}-ms: {latencies.Percentile(fraction) / 1e3:0.000}");
-            Line($"{name}.max-ms: {latencies.MaxMicroseconds / 1e3:0.000}");
-            Line($"{name}.mean-ms: {latencies.MeanMicroseconds / 1e3:0.000}");
+                Console.WriteLine($"{name}.{percentile}-ms: {latencies.Percentile(fraction) / 1e3:0.000}");
+            Console.WriteLine($"{name}.max-ms: {latencies.MaxMicroseconds / 1e3:0.000}");
+            Console.WriteLine($"{name}.mean-ms: {latencies.MeanMicroseconds / 1e3:0.000}");
         }
 
-        Line($"errors: {result.Counts.Errors}");
-        Line($"not-found: {result.Counts.NotFound}");
-        Line($"unanswered: {result.Counts.PendingAtEnd}");
-        Line($"connections: {result.OpenConnections}");
+        Console.WriteLine($"errors: {result.Counts.Errors}");
+        Console.WriteLine($"not-found: {result.Counts.NotFound}");
+        Console.WriteLine($"unanswered: {result.Counts.PendingAtEnd}");
+        Console.WriteLine($"connections: {result.OpenConnections}");
     }
-
-    private static void Line(FormattableString text) => Console.WriteLine(text.ToString(CultureInfo.InvariantCulture));
 
     private static void PrintJson(LoadResult result) => JsonOutput.Print(json => json.WriteObject(() =>
     {

@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Server.Debug.Wire;
 
@@ -16,19 +15,19 @@ internal static class DumpFields
         ("id", Show.Id(dump.Header.MemberId)),
         ("cluster", Show.Id(dump.Header.ClusterId)),
         ("role", dump.Role),
-        ("term", Number(dump.Term)),
+        ("term", $"{dump.Term}"),
         ("vote", OrDash(dump.VoteName)),
         ("leader", OrDash(dump.LeaderName)),
         ("may vote", dump.Proven ? "yes" : "no"),
-        ("log first", Number(dump.FirstIndex)),
-        ("log last", Number(dump.LastIndex)),
-        ("log last term", Number(dump.LastTerm)),
-        ("log durable", Number(dump.DurableIndex)),
-        ("log commit", Number(dump.CommitIndex)),
-        ("log applied", Number(dump.AppliedIndex)),
+        ("log first", $"{dump.FirstIndex}"),
+        ("log last", $"{dump.LastIndex}"),
+        ("log last term", $"{dump.LastTerm}"),
+        ("log durable", $"{dump.DurableIndex}"),
+        ("log commit", $"{dump.CommitIndex}"),
+        ("log applied", $"{dump.AppliedIndex}"),
         ("log size", Show.Size(dump.LogSizeBytes)),
-        ("revision", Number(dump.Header.Revision)),
-        .. dump.Queues.Select(queue => (queue.Name, queue.Limit > 0 ? $"{queue.Length} of {queue.Limit}" : Number(queue.Length))),
+        ("revision", $"{dump.Header.Revision}"),
+        .. dump.Queues.Select(queue => (queue.Name, queue.Limit > 0 ? $"{queue.Length} of {queue.Limit}" : $"{queue.Length}")),
         .. dump.Peers.Select(peer => (PeerPrefix + peer.Name, DescribeConnection(peer))),
     ];
 
@@ -38,17 +37,15 @@ internal static class DumpFields
     /// <summary>Returns the leader's view of a follower.</summary>
     public static IEnumerable<(string Name, string Value)> GetFields(Follower follower, long lastIndex) =>
     [
-        ("match", Number(follower.MatchIndex)),
-        ("next", Number(follower.NextIndex)),
-        ("behind", Number(Math.Max(0, lastIndex - follower.MatchIndex))),
-        ("sent", Number(follower.UnderWay)),
+        ("match", $"{follower.MatchIndex}"),
+        ("next", $"{follower.NextIndex}"),
+        ("behind", $"{Math.Max(0, lastIndex - follower.MatchIndex)}"),
+        ("sent", $"{follower.UnderWay}"),
         ("state", (follower.Probing ? "probing" : "replicating") + (follower.Proven ? "" : ", no vote")),
-        ("heard", string.Create(CultureInfo.InvariantCulture, $"{follower.SinceHeardMs} ms ago")),
+        ("heard", $"{follower.SinceHeardMs} ms ago"),
     ];
 
     private static string DescribeConnection(Peer peer) => peer.Connected ? "connected" : "not connected";
-
-    private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     private static string OrDash(string name) => name.Length == 0 ? "-" : name;
 }

@@ -24,7 +24,7 @@ internal static class MemberFacts
             return;
         }
 
-        var times = FormattableString.Invariant($"{disk.FlushMedianMs:0.#} ms (p99 {disk.FlushP99Ms:0.#} ms)");
+        var times = $"{disk.FlushMedianMs:0.#} ms (p99 {disk.FlushP99Ms:0.#} ms)";
         check.Facts.Add($"{member.Name} {times}");
     }
 

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace ActorQuorum.Cli.Invocation;
 
 /// <summary>Validates that a numeric command-line option is within its range, and fails with a usage error otherwise.</summary>
@@ -8,5 +6,5 @@ internal static class NumberRange
     public static int Check(string option, int value, int min, int max) => value >= min && value <= max
         ? value
         : throw new CommandFailedException(
-            ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{option} {value} is out of range: {min} to {max}."));
+            ExitCode.Usage, $"{option} {value} is out of range: {min} to {max}.");
 }

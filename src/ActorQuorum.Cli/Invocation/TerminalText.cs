@@ -29,7 +29,7 @@ internal static class TerminalText
 
         return text.Length <= maxLength
             ? text.ToString()
-            : FormattableString.Invariant($"{text.ToString(0, maxLength)}… ({bytes.Length} bytes)");
+            : $"{text.ToString(0, maxLength)}… ({bytes.Length} bytes)";
     }
 
     public static void WriteLine(string text) => Console.WriteLine(Escape(text));

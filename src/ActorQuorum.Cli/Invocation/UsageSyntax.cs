@@ -62,5 +62,5 @@ internal static class UsageSyntax
         string.Join('|', symbol.GetCompletions(CompletionContext.Empty).Select(choice => choice.Label)) is [_, ..] choices ? choices : null;
 
     private static string AddDefault(string? description, object? value) =>
-        value is string or int ? FormattableString.Invariant($"{description?.TrimEnd('.')} [default: {value}].") : description ?? "";
+        value is string or int ? $"{description?.TrimEnd('.')} [default: {value}]." : description ?? "";
 }

@@ -49,7 +49,7 @@ internal static class LeaseSyntax
     /// <summary>Formats an id like etcdctl.</summary>
     public static string FormatId(long id) => id < 0
         ? "-" + unchecked((ulong)-id).ToString("x15", CultureInfo.InvariantCulture)
-        : id.ToString("x16", CultureInfo.InvariantCulture);
+        : $"{id:x16}";
 
     private static long? Parse(string word)
     {

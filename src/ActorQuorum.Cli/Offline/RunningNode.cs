@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
@@ -50,10 +49,9 @@ internal sealed class RunningNode : IDisposable
         var dump = await CallAsync(() => _endpoint.CallAsync((node, options) => node.Debug.DumpAsync(new(), options), DumpTimeout));
         return dump.Header.MemberId == _identity.Member.Value && dump.Header.ClusterId == _identity.ClusterId
             ? dump
-            : throw new CommandFailedException(ExitCode.Failed, string.Create(
-                CultureInfo.InvariantCulture,
-                $"{_inUse.Message} A different node is responding at its address {_endpoint.Address}: "
-                + $"{dump.Name} of cluster {dump.Header.ClusterId:x16}. Nothing was changed."));
+            : throw new CommandFailedException(
+                ExitCode.Failed, $"{_inUse.Message} A different node is responding at its address {_endpoint.Address}: "
+                + $"{dump.Name} of cluster {dump.Header.ClusterId:x16}. Nothing was changed.");
     }
 
     /// <exception cref="CommandFailedException">The node rejected the request, or its response was lost.</exception>

@@ -26,7 +26,7 @@ internal sealed class SnapshotSummary
             new("keys", content.Keys, "totalKey"),
             new("size", content.SizeBytes, "totalSize"),
             new("hash", content.Hash),
-            new("cluster", content.Header.ClusterId.ToString("x16", CultureInfo.InvariantCulture)),
+            new("cluster", $"{content.Header.ClusterId:x16}"),
             new("created", content.Header.Created),
         ];
     }
@@ -104,6 +104,6 @@ internal sealed class SnapshotSummary
     {
         public string ToText(string timeFormat) => Value is DateTimeOffset time
             ? time.ToString(timeFormat, CultureInfo.InvariantCulture)
-            : string.Create(CultureInfo.InvariantCulture, $"{Value}");
+            : $"{Value}";
     }
 }

@@ -69,7 +69,7 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
         {
             case ExportedSnapshot(_, var sequenceNr, var snapshot):
                 json.WriteNumber("sequence_nr", sequenceNr);
-                json.WriteString("timestamp", snapshot.Timestamp.ToString("O", CultureInfo.InvariantCulture));
+                json.WriteString("timestamp", $"{snapshot.Timestamp:O}");
 
                 if (snapshot.LastEvent is { } lastEvent) json.WriteNumber("last_event", lastEvent.SequenceNr);
                 if (snapshot.LastEvent is { } fingerprint) json.WriteNumber("last_writer", fingerprint.WriterHash);
@@ -81,7 +81,7 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
                 json.WriteNumber("deleted_to", trailer.Deleted.SequenceNr);
                 json.WriteNumber("last_writer", trailer.Deleted.WriterHash);
                 json.WriteBoolean("needs_snapshot", trailer.NeedsSnapshot);
-                json.WriteString("checksum", trailer.Checksum.ToString("x16", CultureInfo.InvariantCulture));
+                json.WriteString("checksum", $"{trailer.Checksum:x16}");
                 break;
             case ExportedLoss loss:
                 json.WriteString("error", loss.Problem);
@@ -98,13 +98,13 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
 
     private static string Time(long ticks) => ticks >= 0 && ticks <= DateTime.MaxValue.Ticks
         ? new DateTime(ticks, DateTimeKind.Utc).ToString("O", CultureInfo.InvariantCulture)
-        : ticks.ToString(CultureInfo.InvariantCulture);
+        : $"{ticks}";
 
     private string ToText(FoundEvent found)
     {
         var (_, id, stored) = found;
         var offset = hasOffsets ? $"{found.OffsetText}  " : "";
-        var label = FormattableString.Invariant($"{offset}{TerminalText.Escape(id)} #{stored.SequenceNr}");
+        var label = $"{offset}{TerminalText.Escape(id)} #{stored.SequenceNr}";
         if (stored.Corruption is { } corruption) return $"{label}  {corruption.Message}";
         var bytes = UnsafeByteOperations.UnsafeWrap(Compact(stored.Payload.Bytes) ?? stored.Payload.Bytes);
         string[] parts =

@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd;
@@ -22,7 +21,7 @@ internal sealed class KeyOutput(OutputFormat format, Keyspace keys)
     {
         OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(result)),
         OutputFormat.Table => PairTable.Print(PairTable.Pairs(result.Kvs, keys), Count(result)),
-        _ when isCount => Plain(lines => lines.Line(result.Count.ToString(CultureInfo.InvariantCulture))),
+        _ when isCount => Plain(lines => lines.Line($"{result.Count}")),
         _ => Plain(lines => lines.Write(result, isValueOnly)),
     };
 

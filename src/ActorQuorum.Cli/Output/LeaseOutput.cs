@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using Google.Protobuf;
@@ -60,5 +59,5 @@ internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? Remai
         Tables.Print(table);
     }
 
-    private static string Seconds(long? seconds) => seconds is { } number ? number.ToString(CultureInfo.InvariantCulture) + "s" : "";
+    private static string Seconds(long? seconds) => seconds is { } number ? $"{number}s" : "";
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd;
@@ -24,8 +23,8 @@ internal static class PairTable
             string[] cells =
             [
                 Cell(keys.ToDisplayKey(pair.Key)), Cell(pair.Value),
-                Number(pair.Version), Number(pair.CreateRevision), Number(pair.ModRevision),
-                .. hasLeases ? [pair.Lease.ToString("x", CultureInfo.InvariantCulture)] : Array.Empty<string>(),
+                $"{pair.Version}", $"{pair.CreateRevision}", $"{pair.ModRevision}",
+                .. hasLeases ? $"{[pair.Lease:x}"] : Array.Empty<string>(),
             ];
             table.AddRow(cells);
         }
@@ -44,6 +43,4 @@ internal static class PairTable
     public static string Text(ByteString bytes, int maxLength = MaxCellLength) => TerminalText.Escape(bytes, maxLength);
 
     private static string Cell(ByteString bytes) => Markup.Escape(Text(bytes));
-
-    private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd;
@@ -27,7 +26,7 @@ internal sealed class PlainLines(Keyspace keys) : IDisposable
 
     public void Write(DeleteRangeResponse result)
     {
-        Line(result.Deleted.ToString(CultureInfo.InvariantCulture));
+        Line($"{result.Deleted}");
         foreach (var pair in result.PrevKvs) Pair(pair);
     }
 

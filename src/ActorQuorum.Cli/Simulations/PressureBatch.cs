@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Proofs.Pressure;
 
@@ -14,7 +13,7 @@ internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSw
     private PressureRun? _last;
 
     public static string GetReplayCommand(ulong seed) =>
-        string.Create(CultureInfo.InvariantCulture, $"aq simulate --seed {seed} --runs pressure");
+        $"aq simulate --seed {seed} --runs pressure";
 
     /// <summary>Prints the totals, and the failed seed if there is one.</summary>
     /// <returns>The exit code.</returns>

@@ -165,6 +165,6 @@ internal sealed class ReplayServer : IAsyncDisposable
             && value >= 0 && value <= max
             ? value
             : throw new CommandFailedException(
-                ExitCode.Usage, string.Create(CultureInfo.InvariantCulture, $"{name}={query[name]} is not a number from 0 to {max}."));
+                ExitCode.Usage, $"{name}={query[name]} is not a number from 0 to {max}.");
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using ActorQuorum.Proofs;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Faults;
@@ -28,16 +27,14 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
     };
 
     public string GetReplayCommand(ulong seed) =>
-        string.Create(
-            CultureInfo.InvariantCulture,
-            $"aq simulate --seed {seed} --nodes {Nodes} --duration {Duration.TotalSeconds} --faults {Faults}");
+        $"aq simulate --seed {seed} --nodes {Nodes} --duration {Duration.TotalSeconds} --faults {Faults}";
 
     /// <summary>Returns the URL fragment that replays a run. Settings with default values are omitted.</summary>
     public string GetReplayFragment(ulong seed)
     {
-        var address = string.Create(CultureInfo.InvariantCulture, $"#/replay?seed={seed}");
-        if (Nodes != Default.Nodes) address += string.Create(CultureInfo.InvariantCulture, $"&nodes={Nodes}");
-        if (Duration != Default.Duration) address += string.Create(CultureInfo.InvariantCulture, $"&duration={Duration.TotalSeconds}");
+        var address = $"#/replay?seed={seed}";
+        if (Nodes != Default.Nodes) address += $"&nodes={Nodes}";
+        if (Duration != Default.Duration) address += $"&duration={Duration.TotalSeconds}";
         if (Faults != Default.Faults) address += $"&faults={Uri.EscapeDataString(Faults)}";
         return address;
     }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.TestKit.Voting;
 
@@ -25,10 +24,8 @@ internal sealed class VotingBatch(VotingSimulationOptions template, string fault
         return ExitCode.Failed;
     }
 
-    public string GetReplayCommand(ulong seed) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"aq simulate --protocol constant --seed {seed} --nodes {template.Nodes} "
-        + $"--duration {template.Duration.TotalSeconds} --faults {faults}");
+    public string GetReplayCommand(ulong seed) => $"aq simulate --protocol constant --seed {seed} --nodes {template.Nodes} "
+        + $"--duration {template.Duration.TotalSeconds} --faults {faults}";
 
     protected override void Run(ulong seed)
     {
@@ -44,19 +41,15 @@ internal sealed class VotingBatch(VotingSimulationOptions template, string fault
 
     private void Summarize(double seconds)
     {
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}), "
-            + $"{_virtualTime.TotalSeconds / Math.Max(seconds, 0.001):F0} virtual seconds per second"));
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"reached: {_coverage.Masterships} masterships, {_coverage.StepDowns} step-downs, "
+        Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}), "
+            + $"{_virtualTime.TotalSeconds / Math.Max(seconds, 0.001):F0} virtual seconds per second");
+        Console.WriteLine($"reached: {_coverage.Masterships} masterships, {_coverage.StepDowns} step-downs, "
             + $"{_coverage.LeasesLost} of them by timeout, {_coverage.Formations} formations, "
             + $"{_coverage.FormationSwitches} formation switches, {_coverage.Waits} waits for a majority, "
             + $"{_coverage.MinorityStops} stops in a minority, {_coverage.SplitStops} in a split, "
             + $"{_coverage.Dispatches} dispatched, {_coverage.NamesRefused} rejected because of their name, "
             + $"{_coverage.Faults} faults, {_coverage.Messages} messages; "
-            + $"longest time without faults until all nodes agreed: {_maxSettleTime.TotalSeconds:F1} s"));
+            + $"longest time without faults until all nodes agreed: {_maxSettleTime.TotalSeconds:F1} s");
         if (Seeds.Count == 1 && _last is { } report) Console.WriteLine($"trace hash {report.TraceHash:x16} after {report.Steps} steps");
     }
 

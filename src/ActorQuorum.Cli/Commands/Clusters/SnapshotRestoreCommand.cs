@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
@@ -57,12 +56,11 @@ internal sealed class SnapshotRestoreCommand
 
     private static void Warn(string warning) => Console.Error.WriteLine($"WARNING. {warning}");
 
-    private static void Print(FormattableString text) => Console.WriteLine(text.ToString(CultureInfo.InvariantCulture));
-
     private static void PrintInitialMembers(NodeOptions options, IdentityFile identity)
     {
         var names = string.Join(", ", options.Members.Select(member => member.Name).Order(StringComparer.Ordinal));
-        Print($"The new cluster is named {options.ClusterName}, and has the ID {identity.ClusterId:x16}. Its members are: {names}.");
+        Console.WriteLine(
+            $"The new cluster is named {options.ClusterName}, and has the ID {identity.ClusterId:x16}. Its members are: {names}.");
         Console.WriteLine(options.Members.Count == 1
             ? "Start the node with the same name and cluster name."
             : "Restore the same file with the same options on every member, and check that each prints this ID.\n"
@@ -171,7 +169,7 @@ internal sealed class SnapshotRestoreCommand
                 + "limit.");
         }
 
-        Print($"""
+        Console.WriteLine($"""
             Restored {options.Name} to {options.DataDirectory} from an etcd snapshot at revision {view.Revision}.
             Keys: {view.Keys.Live}. Leases: {view.Keys.Leases.Count}. Users: {view.Auth.Users.Count}. Roles: {view.Auth.Roles.Count}.
             Authentication is {(view.Auth.IsEnabled ? "enabled" : "disabled")}.
@@ -195,7 +193,7 @@ internal sealed class SnapshotRestoreCommand
         var (header, identity) = restore.RestoreAlone(file, path, OfflineNode.NewClusterId, now);
         OfflineNode.WarnAboutClock(new(now, header.Created));
         PrintOrigin(options, header);
-        Print($"""
+        Console.WriteLine($"""
             It is now a single-node cluster with ID {identity.ClusterId:x16}, and cannot communicate with nodes of the old cluster.
             {RevisionBumpNotice}
             Restore only this member: without --all-members, every restore creates a separate cluster.
@@ -207,6 +205,7 @@ internal sealed class SnapshotRestoreCommand
     {
         // Print the absolute path, because a node that runs as a service has a different working directory.
         var directory = Path.GetFullPath(options.DataDirectory);
-        Print($"Restored {options.Name} to {directory} from the snapshot of cluster {header.ClusterId:x16}, up to entry {header.Index}.");
+        Console.WriteLine(
+            $"Restored {options.Name} to {directory} from the snapshot of cluster {header.ClusterId:x16}, up to entry {header.Index}.");
     }
 }

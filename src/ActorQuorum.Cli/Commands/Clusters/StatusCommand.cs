@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
@@ -154,9 +153,9 @@ internal static class StatusCommand
         Tables.Escape(row.Name),
         Tables.Escape(row.Address),
         Coloured(Role(status)),
-        status.RaftTerm.ToString(CultureInfo.InvariantCulture),
-        status.RaftIndex.ToString(CultureInfo.InvariantCulture),
-        status.RaftAppliedIndex.ToString(CultureInfo.InvariantCulture),
+        $"{status.RaftTerm}",
+        $"{status.RaftIndex}",
+        $"{status.RaftAppliedIndex}",
         Show.Size(status.DbSize),
     ];
 

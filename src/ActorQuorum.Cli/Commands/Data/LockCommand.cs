@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Locks;
@@ -46,7 +45,7 @@ internal static class LockCommand
                 return await GuardedProcess.RunAsync(run, lockSession, new()
                 {
                     ["ACTORQUORUM_LOCK"] = lockName,
-                    ["ACTORQUORUM_LOCK_TOKEN"] = key.Kvs[0].CreateRevision.ToString(CultureInfo.InvariantCulture),
+                    ["ACTORQUORUM_LOCK_TOKEN"] = $"{key.Kvs[0].CreateRevision}",
                 });
             }
 

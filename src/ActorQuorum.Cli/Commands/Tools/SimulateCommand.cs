@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Simulations;
@@ -212,17 +211,15 @@ internal static class SimulateCommand
         }
     }
 
-    private static string DescribeProgress(SimulationBatch batch) => string.Create(
-        CultureInfo.InvariantCulture,
+    private static string DescribeProgress(SimulationBatch batch) =>
         $"{batch.Rate:F0} virtual s/s, {batch.Coverage.Elections} elections, {batch.Coverage.Truncations} truncations, "
-        + $"{batch.Coverage.CrashesMidWrite} crashes mid-write");
+        + $"{batch.Coverage.CrashesMidWrite} crashes mid-write";
 
     private static void Summarize(SimulationBatch batch, SeedRange range)
     {
         var coverage = batch.Coverage;
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{batch.CompletedSeeds} of {range.Count} seeds ({range.First}..{range.Last}), {batch.Rate:F0} virtual seconds per second"));
+        Console.WriteLine(
+            $"{batch.CompletedSeeds} of {range.Count} seeds ({range.First}..{range.Last}), {batch.Rate:F0} virtual seconds per second");
         Console.WriteLine(
             $"reached: {coverage.Elections} elections, {coverage.StepDowns} step-downs, {coverage.Commits} commits, "
             + $"{coverage.Truncations} truncations, "
@@ -264,7 +261,7 @@ internal static class SimulateCommand
     private static void WriteHistoryDiagram(SimulationRun run, ulong seed)
     {
         if (run.Linearizability is not { IsLinearizable: false } verdict) return;
-        var path = Path.GetFullPath(string.Create(CultureInfo.InvariantCulture, $"history-of-seed-{seed}.html"));
+        var path = Path.GetFullPath($"history-of-seed-{seed}.html");
         try
         {
             AtomicFile.Write(path, verdict.ToHtml(), isPrivate: false);

@@ -145,7 +145,7 @@ internal sealed class ProjectionChecks
     };
 
     private static string GetName(FoundEvent found) =>
-        FormattableString.Invariant($"{Results}/{found.ClusterIndex}/{found.Offset}/{GetSerial(found)}");
+        $"{Results}/{found.ClusterIndex}/{found.Offset}/{GetSerial(found)}";
 
     private static int GetSerial(FoundEvent found) => BitConverter.ToInt32(found.Event.Payload.Bytes);
 

@@ -40,7 +40,7 @@ internal sealed class PressureContext(SimulatedCluster cluster, LoadShape shape)
     {
         if (_violations.ContainsKey(guarantee)) return;
         cluster.TraceFault($"{guarantee} is violated");
-        _violations[guarantee] = FormattableString.Invariant($"at {Now.TotalSeconds:F1} s, ") + FormattableString.Invariant(problem);
+        _violations[guarantee] = $"at {Now.TotalSeconds:F1} s, " + FormattableString.Invariant(problem);
     }
 
     /// <exception cref="GuaranteeViolationException">
