@@ -83,7 +83,7 @@ internal sealed class RequestTemplate
         AddText(block, path);
         block.Add(0x01);
         if (authority.Length > MaxTextBytes)
-            throw new CommandFailedException(ExitCode.Usage, $"the address {authority} has more than {MaxTextBytes} characters.");
+            throw CommandFailedException.Usage($"the address {authority} has more than {MaxTextBytes} characters.");
         AddText(block, authority);
         block.AddRange([0x0f, 31 - 15]);
         AddText(block, "application/grpc");
@@ -92,8 +92,8 @@ internal sealed class RequestTemplate
         AddText(block, "trailers");
         if (token is null) return [.. block];
         if (token.Length > MaxTextBytes)
-            throw new CommandFailedException(
-                ExitCode.Usage, $"the user name is too long for `aq bench`: the token has more than {MaxTextBytes} characters.");
+            throw CommandFailedException.Usage(
+                $"the user name is too long for `aq bench`: the token has more than {MaxTextBytes} characters.");
         block.Add(0x00);
         AddText(block, "authorization");
         AddText(block, token);

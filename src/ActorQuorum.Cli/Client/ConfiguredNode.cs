@@ -32,7 +32,7 @@ internal sealed record ConfiguredNode(string[] Endpoints, NodeOptions Options)
     public static string GetOwnEndpoint(NodeOptions options)
     {
         var advertised = options.Members.FirstOrDefault(member => member.Name == options.Name)?.ClientAddress
-            ?? throw new CommandFailedException(ExitCode.Usage, "a node that uses the broadcast election does not serve clients.");
+            ?? throw CommandFailedException.Usage("a node that uses the broadcast election does not serve clients.");
 
         // Prefer the listen address, because behind NAT the advertised address may be reachable only from outside. With TLS, the advertised
         // address is required, because the certificate is valid only for that address.
@@ -52,7 +52,7 @@ internal sealed record ConfiguredNode(string[] Endpoints, NodeOptions Options)
         }
         catch (ArgumentException e)
         {
-            throw new CommandFailedException(ExitCode.Usage, e.Message, e);
+            throw CommandFailedException.Usage(e.Message, e);
         }
     }
 

@@ -23,7 +23,7 @@ internal static class EndpointList
         foreach (var variable in Variables)
         {
             if (Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text)
-                return Parse(variable, text, error => throw new CommandFailedException(ExitCode.Usage, error));
+                return Parse(variable, text, error => throw CommandFailedException.Usage(error));
         }
 
         return null;

@@ -98,7 +98,7 @@ internal sealed partial class EtcdClient
         return TranslateAsync(_session.Runner.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
 
         Task<T> AttemptAsync(StreamAttempt attempt) => clusterAffinity.HasEnded
-            ? throw new CommandFailedException(ExitCode.Failed, $"{ClusterEpoch.EndReason}. Run the command again.")
+            ? throw new CommandFailedException($"{ClusterEpoch.EndReason}. Run the command again.")
             : runAttempt(attempt);
     }
 }

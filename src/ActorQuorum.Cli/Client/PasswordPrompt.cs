@@ -12,8 +12,7 @@ internal static class PasswordPrompt
     /// <summary>Asks for the password of the user who is logging in.</summary>
     /// <exception cref="CommandFailedException">There is no terminal.</exception>
     public static string Ask(string user) => Console.IsInputRedirected
-        ? throw new CommandFailedException(
-            ExitCode.Usage,
+        ? throw CommandFailedException.Usage(
             $"cannot prompt for the password of {user} without a terminal: pass --user {user}:PASSWORD, or set {Login.Variable}.")
         : Prompt($"Password for {user}: ");
 
@@ -25,18 +24,18 @@ internal static class PasswordPrompt
         var password = Prompt($"New password for {user}: ");
         return Prompt("Repeat the password: ") == password
             ? password
-            : throw new CommandFailedException(ExitCode.Usage, "the two passwords differ; nothing was changed.");
+            : throw CommandFailedException.Usage("the two passwords differ; nothing was changed.");
     }
 
     private static string ReadFirstLine(string user)
     {
         using var input = TextInput.Open("the password", path: null, MaxInputBytes);
-        var password = input.ReadLine() ?? throw new CommandFailedException(
-            ExitCode.Usage, $"no password: pass {user}:PASSWORD, or write the password to standard input.");
+        var password = input.ReadLine() ?? throw CommandFailedException.Usage(
+            $"no password: pass {user}:PASSWORD, or write the password to standard input.");
         if (input.ReadNonBlankLine() is not null)
         {
             if (string.IsNullOrWhiteSpace(password))
-                throw new CommandFailedException(ExitCode.Usage, "the first line of standard input is blank: put the password there.");
+                throw CommandFailedException.Usage("the first line of standard input is blank: put the password there.");
             ErrorLine.Write("only the first line of standard input is used as the password.");
         }
 

@@ -34,7 +34,7 @@ internal static class TlsFiles
             }
             catch (ArgumentException e)
             {
-                throw new CommandFailedException(ExitCode.Usage, e.Message, e);
+                throw CommandFailedException.Usage(e.Message, e);
             }
         }
     }

@@ -36,7 +36,7 @@ internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) :
         catch (CompactedException e)
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"{e.Message}. To start from the oldest available revision, use --rev {e.CompactedRevision}", e);
+                $"{e.Message}. To start from the oldest available revision, use --rev {e.CompactedRevision}", e);
         }
     }
 

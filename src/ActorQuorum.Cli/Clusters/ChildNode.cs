@@ -92,7 +92,7 @@ internal sealed class ChildNode
         }
         catch (Exception e)
         {
-            _exited.TrySetException(new CommandFailedException(ExitCode.Failed, $"cannot run node {_name}: {e.Message}", e));
+            _exited.TrySetException(new CommandFailedException($"cannot run node {_name}: {e.Message}", e));
         }
     }
 

@@ -52,12 +52,11 @@ internal static class ClusterControl
         catch (Exception e) when (e is IOException or TimeoutException or UnauthorizedAccessException)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"`aq cluster` is not running in {directory} as the current user. Start it, or specify its directory with --data-dir.",
                 e);
         }
 
-        if (error.Length > 0) throw new CommandFailedException(ExitCode.Failed, error);
+        if (error.Length > 0) throw new CommandFailedException(error);
     }
 
     /// <summary>Returns the name of the pipe. It contains a hash, because the path can be too long for a pipe name.</summary>

@@ -30,7 +30,6 @@ internal readonly record struct PortPlan(int BasePort)
         catch (SocketException e) when (e.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"port {endpoint.Port} ({purpose}) is in use: stop the program that is using it, "
                 + "or choose other ports with --base-port and another --data-dir. Nothing was started.",
                 e);

@@ -49,7 +49,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
         if (await Task.WhenAny(stop.Requested, allExited) == allExited)
         {
             await allExited;
-            throw new CommandFailedException(ExitCode.Failed, "all nodes have exited.");
+            throw new CommandFailedException("all nodes have exited.");
         }
 
         service.ReportStopping();

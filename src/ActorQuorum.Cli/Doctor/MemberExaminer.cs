@@ -24,7 +24,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
     {
         var given = await Task.WhenAll(etcd.Endpoints.Select(endpoint => ContactAsync(endpoint.Address, endpoint)));
         if (given.All(contact => contact.Status is null) && given.Any(contact => EtcdErrors.NeedsLogin(contact.Failure)))
-            throw new CommandFailedException(ExitCode.Failed, EtcdClient.NoUserAdvice);
+            throw new CommandFailedException(EtcdClient.NoUserAdvice);
         List<Endpoint> opened = [];
         try
         {

@@ -75,8 +75,7 @@ internal sealed class ConfigurationOptions
     /// <exception cref="ConfigurationException">A source is invalid.</exception>
     public NodeOptions Load(ParseResult parsed) => HasSource(parsed)
         ? NodeOptionsReader.Load(GetSources(parsed))
-        : throw new CommandFailedException(
-            ExitCode.Usage,
+        : throw CommandFailedException.Usage(
             $"there is no configuration: pass --config FILE, or set environment variables such as {EnvironmentSettings.Prefix}NODE__NAME, "
             + "with two underscores between the parts.");
 

@@ -13,9 +13,9 @@ internal sealed class Confirmation
         if (parsed.GetValue(Option)) return;
         Console.WriteLine(warning);
         if (Console.IsInputRedirected)
-            throw new CommandFailedException(ExitCode.Usage, "cannot ask for confirmation: use --yes. Nothing was changed.");
+            throw CommandFailedException.Usage("cannot ask for confirmation: use --yes. Nothing was changed.");
         Console.Write("Continue? [y/N] ");
         if (Console.ReadLine()?.Trim() is not ("y" or "Y" or "yes"))
-            throw new CommandFailedException(ExitCode.Failed, "not confirmed. Nothing was changed.");
+            throw new CommandFailedException("not confirmed. Nothing was changed.");
     }
 }

@@ -8,11 +8,11 @@ internal static class NewFile
     /// <exception cref="CommandFailedException">The file cannot be created.</exception>
     public static void Check(string path, bool createsFolder = false)
     {
-        if (path.Length == 0) throw new CommandFailedException(ExitCode.Usage, "FILE is empty.");
+        if (path.Length == 0) throw CommandFailedException.Usage("FILE is empty.");
         if (OperatingSystem.IsWindows() && WindowsNames.FindProblem(path) is { } problem)
-            throw new CommandFailedException(ExitCode.Usage, $"{path} {problem}.");
-        if (Path.Exists(path)) throw new CommandFailedException(ExitCode.Usage, $"{path} already exists. Choose a new file.");
+            throw CommandFailedException.Usage($"{path} {problem}.");
+        if (Path.Exists(path)) throw CommandFailedException.Usage($"{path} already exists. Choose a new file.");
         if (!createsFolder && Path.GetDirectoryName(path) is [_, ..] folder && !Directory.Exists(folder))
-            throw new CommandFailedException(ExitCode.Failed, $"cannot write {path}: there is no folder {folder}. Create it first.");
+            throw new CommandFailedException($"cannot write {path}: there is no folder {folder}. Create it first.");
     }
 }

@@ -52,8 +52,7 @@ internal sealed class TextInput(string name, TextReader reader) : IDisposable
         }
         catch (CommandFailedException e) when (IsLimitedByHeap && e.InnerException is TextTooLargeException)
         {
-            throw new CommandFailedException(
-                ExitCode.Usage,
+            throw CommandFailedException.Usage(
                 $"{e.Message} If it is, give {ThisProgram.Name} more memory, because the limit is an eighth of its heap.",
                 e);
         }
@@ -93,7 +92,7 @@ internal sealed class TextInput(string name, TextReader reader) : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new CommandFailedException(ExitCode.Usage, $"cannot read {name}: {e.Message}", e);
+            throw CommandFailedException.Usage($"cannot read {name}: {e.Message}", e);
         }
     }
 }

@@ -8,7 +8,7 @@ internal static class ThisProgram
     public const string Name = "aq";
 
     private static readonly string Executable =
-        Environment.ProcessPath ?? throw new CommandFailedException(ExitCode.Failed, "The path of this program is unknown.");
+        Environment.ProcessPath ?? throw new CommandFailedException("The path of this program is unknown.");
 
     private static readonly bool IsRunByDotnet =
         string.Equals(Path.GetFileNameWithoutExtension(Executable), "dotnet", StringComparison.OrdinalIgnoreCase);

@@ -26,7 +26,7 @@ internal sealed record BackupIndex(string Id, List<string> KeyPrefixes, OrderedD
     {
         var path = Path.Combine(folder, FileName);
         if (!File.Exists(path))
-            throw new CommandFailedException(ExitCode.Usage, $"{folder} has no {FileName}. Pass a complete `aq journal backup` folder.");
+            throw CommandFailedException.Usage($"{folder} has no {FileName}. Pass a complete `aq journal backup` folder.");
         try
         {
             if (new FileInfo(path).Length > MaxBytes) throw new FormatException("it is too large");
@@ -40,7 +40,7 @@ internal sealed record BackupIndex(string Id, List<string> KeyPrefixes, OrderedD
         catch (Exception e)
             when (e is JsonException or FormatException or KeyNotFoundException or InvalidOperationException or ArgumentException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"{path} cannot be read: {e.Message.TrimEnd('.')}. Use another backup.", e);
+            throw new CommandFailedException($"{path} cannot be read: {e.Message.TrimEnd('.')}. Use another backup.", e);
         }
     }
 

@@ -29,7 +29,7 @@ internal sealed class ClusterOptions
     };
 
     public static string[] ParseEndpoints(string source, string text) =>
-        EndpointList.Parse(source, text, error => throw new CommandFailedException(ExitCode.Usage, error));
+        EndpointList.Parse(source, text, error => throw CommandFailedException.Usage(error));
 
     public void AddTo(System.CommandLine.Command command)
     {
@@ -43,7 +43,7 @@ internal sealed class ClusterOptions
         foreach (var text in parsed.GetValue(Clusters) ?? [])
         {
             if (text.Split('=', 2) is not [var name, var list] || !PersistenceKeys.IsName(name))
-                throw new CommandFailedException(ExitCode.Usage, "--cluster needs a name and endpoints, such as second=10.0.1.1:2391.");
+                throw CommandFailedException.Usage("--cluster needs a name and endpoints, such as second=10.0.1.1:2391.");
             clusters[name] = ParseEndpoints("--cluster", list);
         }
 

@@ -42,7 +42,7 @@ internal static class ClusterRestore
         catch (Exception e) when (e is not CommandFailedException)
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"{e.Message.TrimEnd('.')}. Delete {options.DataDirectory}, and restore this cluster again.", e);
+                $"{e.Message.TrimEnd('.')}. Delete {options.DataDirectory}, and restore this cluster again.", e);
         }
     }
 

@@ -27,7 +27,7 @@ internal static class EventFile
     {
         using var input = TextInput.OpenLines("events", path, MaxLineBytes);
         if (input.IsPipe)
-            throw new CommandFailedException(ExitCode.Usage, $"{path} is a pipe, but an import reads twice. Save it to a file first.");
+            throw CommandFailedException.Usage($"{path} is a pipe, but an import reads twice. Save it to a file first.");
         while (input.ReadNonBlankLine() is { } line) yield return Parse(path, input.LineNumber, line) with { Line = input.LineNumber };
     }
 

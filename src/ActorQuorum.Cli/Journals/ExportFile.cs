@@ -40,7 +40,7 @@ internal static class ExportFile
         }
 
         if (id is not null && isEmpty)
-            throw new CommandFailedException(ExitCode.Failed, $"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
+            throw new CommandFailedException($"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
         await stream.FlushAsync();
         if (id is not null) await ProjectionOutput.WarnOfRetainedEventsAsync(router, id);
         if (id is not null && counts.Snapshots == 0 && trailer is { NeedsSnapshot: false, Deleted.SequenceNr: > 0 and var deleted })

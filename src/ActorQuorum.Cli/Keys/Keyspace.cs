@@ -55,12 +55,12 @@ internal sealed class Keyspace
         string key, string? end, bool isPrefix, bool isFromKey) => (end, isPrefix, isFromKey) switch
     {
         (null, false, false) => (ToStoredKey(NotEmpty(key)), ByteString.Empty),
-        ("", false, false) => throw new CommandFailedException(
-            ExitCode.Usage, "RANGE_END is empty: omit it for a single key, or use --from-key for all keys from KEY on."),
+        ("", false, false) => throw CommandFailedException.Usage(
+            "RANGE_END is empty: omit it for a single key, or use --from-key for all keys from KEY on."),
         (not null, false, false) => (GetRangeStart(key), ToStoredKey(end)),
         (null, true, false) => key.Length == 0 ? (GetRangeStart(key), End) : (ToStoredKey(key), KeyRange.EndOfPrefix(ToStoredKey(key))),
         (null, false, true) => (GetRangeStart(key), End),
-        _ => throw new CommandFailedException(ExitCode.Usage, "use only one of RANGE_END, --prefix and --from-key."),
+        _ => throw CommandFailedException.Usage("use only one of RANGE_END, --prefix and --from-key."),
     };
 
     /// <summary>
@@ -69,7 +69,7 @@ internal sealed class Keyspace
     private ByteString GetRangeStart(string key) => key.Length == 0 && IsDefault ? FirstKey : ToStoredKey(key);
 
     private static string NotEmpty(string key) =>
-        key.Length > 0 ? key : throw new CommandFailedException(ExitCode.Usage, "KEY is empty: pass a key, or --prefix for all keys.");
+        key.Length > 0 ? key : throw CommandFailedException.Usage("KEY is empty: pass a key, or --prefix for all keys.");
 
     private ByteString Join(string key) => ByteString.CopyFrom([.. _prefix.Span, .. System.Text.Encoding.UTF8.GetBytes(key)]);
 }

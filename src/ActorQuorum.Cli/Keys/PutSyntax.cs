@@ -60,9 +60,9 @@ internal sealed class PutSyntax
         ({ } text, null, false) => ByteString.CopyFromUtf8(text),
         (null, { } path, false) => Content(path),
         (null, null, true) => ByteString.Empty,
-        (null, null, false) => throw new CommandFailedException(
-            ExitCode.Usage, "put needs a VALUE, or --file with the name of a file (- for standard input)."),
-        _ => throw new CommandFailedException(ExitCode.Usage, "use only one of VALUE, --file and --ignore-value."),
+        (null, null, false) => throw CommandFailedException.Usage(
+            "put needs a VALUE, or --file with the name of a file (- for standard input)."),
+        _ => throw CommandFailedException.Usage("use only one of VALUE, --file and --ignore-value."),
     };
 
     private static ByteString Content(string path)
@@ -82,7 +82,7 @@ internal sealed class PutSyntax
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Usage, $"cannot read the value from {path}: {e.Message}", e);
+            throw CommandFailedException.Usage($"cannot read the value from {path}: {e.Message}", e);
         }
     }
 }

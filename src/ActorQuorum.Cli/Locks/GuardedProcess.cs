@@ -76,7 +76,7 @@ internal static class GuardedProcess
         }
         catch (Win32Exception e)
         {
-            throw new CommandFailedException(ExitCode.Usage, $"cannot run {command[0]}: {e.Message}.", e);
+            throw CommandFailedException.Usage($"cannot run {command[0]}: {e.Message}.", e);
         }
     }
 }

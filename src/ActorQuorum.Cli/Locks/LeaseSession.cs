@@ -56,7 +56,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         catch (OperationCanceledException)
         {
             if (_signals.Requested.IsCancellationRequested) return null;
-            throw Lease.IsValid ? new CommandFailedException(ExitCode.Failed, $"another client holds {subject}") : CreateLostException();
+            throw Lease.IsValid ? new CommandFailedException($"another client holds {subject}") : CreateLostException();
         }
         catch (QuorumException e)
         {

@@ -39,7 +39,7 @@ internal static partial class Supervisor
         using var signals = new SignalForwarder(isForeground: false);
         try
         {
-            if (lease.IsAtRisk) throw new CommandFailedException(ExitCode.Failed, $"did not run {command[0]}: the lock was not renewed");
+            if (lease.IsAtRisk) throw new CommandFailedException($"did not run {command[0]}: the lock was not renewed");
             using var process = signals.Start(new(command[0], command[1..]));
             return await SuperviseAsync(process, lease, signals);
         }

@@ -35,7 +35,7 @@ internal sealed partial class WindowsJob
         if (_handle == 0 || SetInformation(_handle, ExtendedLimits, limits, size) == 0 || Assign(_handle, self.Handle) == 0)
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"did not run the command, because it could outlive the lock: {Marshal.GetLastPInvokeErrorMessage()}");
+                $"did not run the command, because it could outlive the lock: {Marshal.GetLastPInvokeErrorMessage()}");
         }
     }
 

@@ -80,7 +80,7 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, TargetWrit
     private static RequestOp Copy(KeyValue pair) => !CompactionWatermark.IsJournal(pair.Key.Span)
         ? MirrorSide.Put(pair)
         : throw new CommandFailedException(
-            ExitCode.Failed, "the source has Akka.Persistence keys, which depend on their revisions. Migrate it with a snapshot instead.");
+            "the source has Akka.Persistence keys, which depend on their revisions. Migrate it with a snapshot instead.");
 
     /// <summary>
     /// Records the lease of each key. Also stores a fingerprint of the newest key version in the mirror's state, which later reveals

@@ -36,7 +36,6 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
         if (await source.HasAuthenticationAsync() && !await target.HasAuthenticationAsync())
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 "not verified: the source has authentication, but the target lets everyone in, and the mirror does not copy users. "
                 + "Add the users to the target, enable authentication, and run this command again with --to-user.");
         }
@@ -78,7 +77,6 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
         if (leaseRecords.WasMissing)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"{state.Path}.leases is missing, so no key would get its lease, and none would expire. "
                 + "To finish anyway, create it as an empty file, and delete those keys yourself.");
         }
@@ -177,7 +175,7 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
         _renewedAt[id] = Stopwatch.GetTimestamp();
         if (await target.TryRenewAsync(id)) return;
         throw new CommandFailedException(
-            ExitCode.Failed, $"not finished: the lease {id:x} has ended in the target, which deleted its keys. Run this command again.");
+            $"not finished: the lease {id:x} has ended in the target, which deleted its keys. Run this command again.");
     });
 
     private void ReportEnd()

@@ -76,8 +76,8 @@ internal sealed class MirrorState : IDisposable
         var words = _file.Length <= 4 * LineBytes ? reader.ReadToEnd().Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) : [];
         if (TryRead(words)) return;
         _file.Dispose();
-        throw new CommandFailedException(
-            ExitCode.Usage, $"{path} is not from a mirror of these clusters in this direction. Check --from, --to and --state.");
+        throw CommandFailedException.Usage(
+            $"{path} is not from a mirror of these clusters in this direction. Check --from, --to and --state.");
     }
 
     public string Path { get; }

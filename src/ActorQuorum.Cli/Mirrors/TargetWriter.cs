@@ -49,7 +49,6 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
         if (!state.IsNew && !isConfirmed)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"{state.Path} has no record of the mirror's writes, so it cannot show whether another client has written to the target. "
                 + $"If none has, add --continue-from {state.Revision}.");
         }
@@ -61,7 +60,7 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
             if (state.IsNew)
             {
                 throw new CommandFailedException(
-                    ExitCode.Failed, "the target has keys, which a mirror would delete. Use an empty cluster, or pass the --state file of "
+                    "the target has keys, which a mirror would delete. Use an empty cluster, or pass the --state file of "
                         + "the mirror that wrote these keys.");
             }
 
@@ -76,7 +75,6 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
     {
         if (await FindOtherWriteAsync() is not { } change) return;
         throw new CommandFailedException(
-            ExitCode.Failed,
             $"{change}. The mirror has stopped, because it would undo that change. To use the target as it is, add --finish "
             + "--without-source. To mirror again, use an empty target and a new --state.");
     }
@@ -190,7 +188,7 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
             if (response.Succeeded || Record.Digest != digestBefore) return;
         }
 
-        throw new CommandFailedException(ExitCode.Failed, "leases keep expiring in the target. Run the same command again to continue.");
+        throw new CommandFailedException("leases keep expiring in the target. Run the same command again to continue.");
     }
 
     /// <summary>Reads the keys of a batch at one revision. A key that does not exist has the revision zero.</summary>
@@ -212,5 +210,5 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
 
     private long GetRevision(ResponseHeader header) => header.ClusterId == state.Target
         ? header.Revision
-        : throw new CommandFailedException(ExitCode.Failed, "--to is now a different cluster. Use an empty target and a new --state.");
+        : throw new CommandFailedException("--to is now a different cluster. Use an empty target and a new --state.");
 }

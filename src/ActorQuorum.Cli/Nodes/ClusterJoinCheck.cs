@@ -32,7 +32,7 @@ internal static class ClusterJoinCheck
         }
         catch (IOException e)
         {
-            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+            throw new CommandFailedException(e.Message, e);
         }
     }
 }

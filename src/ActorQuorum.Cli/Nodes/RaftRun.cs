@@ -39,11 +39,11 @@ internal static class RaftRun
         }
         catch (UnusableScriptException e)
         {
-            throw new CommandFailedException(ExitCode.Usage, $"roles.{e.Message}", e);
+            throw CommandFailedException.Usage($"roles.{e.Message}", e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+            throw new CommandFailedException(e.Message, e);
         }
 
         if (await process.WaitUntilServingAsync(options, service, stop.Requested)) service.ReportReady();
@@ -68,9 +68,9 @@ internal static class RaftRun
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"the node stopped after an error: {e.Message}", e);
+            throw new CommandFailedException($"the node stopped after an error: {e.Message}", e);
         }
 
-        throw new CommandFailedException(ExitCode.Failed, "the node stopped unexpectedly.");
+        throw new CommandFailedException("the node stopped unexpectedly.");
     }
 }

@@ -44,15 +44,15 @@ internal sealed class VotingProcess
         }
         catch (ArgumentException e)
         {
-            throw new CommandFailedException(ExitCode.Usage, GetMessage(e), e);
+            throw CommandFailedException.Usage(GetMessage(e), e);
         }
         catch (UnusableScriptException e)
         {
-            throw new CommandFailedException(ExitCode.Usage, e.Message, e);
+            throw CommandFailedException.Usage(e.Message, e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+            throw new CommandFailedException(e.Message, e);
         }
 
         return await new VotingProcess(node, loggers.CreateLogger<VotingProcess>()).ServeAsync(stop, service);
@@ -110,7 +110,7 @@ internal sealed class VotingProcess
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"the node stopped after an error: {e.Message}", e);
+            throw new CommandFailedException($"the node stopped after an error: {e.Message}", e);
         }
     }
 }

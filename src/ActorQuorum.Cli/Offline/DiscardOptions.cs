@@ -41,11 +41,10 @@ internal sealed class DiscardOptions
         if (state.Salvage is not null) Describe(state, state.Salvage);
         foreach (var key in lost) Console.WriteLine($"corrupt   {key}");
         if (names.FirstOrDefault(name => !lost.Exists(key => key.IsAmong(new HashSet<string> { name }))) is { } intact)
-            throw new CommandFailedException(ExitCode.Failed, $"the key {intact} has no corrupt value. Nothing was changed.");
+            throw new CommandFailedException($"the key {intact} has no corrupt value. Nothing was changed.");
         if (state.Salvage is not null && !parsed.GetValue(_all))
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"the key index of {nodeName} is corrupt. Nothing was changed. Choose another member, restore a backup, "
                 + $"or continue with the {state.Salvage.KeptKeys} readable keys and without their history by adding: {_all.Name}");
         }
@@ -53,7 +52,6 @@ internal sealed class DiscardOptions
         if (parsed.GetValue(_all) || lost.TrueForAll(key => key.IsAmong(names))) return lost;
         var flags = lost.Count > MaxNamedInAdvice ? _all.Name : string.Join(' ', lost.Select(key => $"{_keys.Name} {key.Name}"));
         throw new CommandFailedException(
-            ExitCode.Failed,
             $"{nodeName} has corrupt values for these keys: {LostKey.List([.. lost.Select(key => key.Version.Key)])}. Nothing was changed. "
             + $"Choose another member, restore a backup, or continue without these values by adding: {flags}");
     }

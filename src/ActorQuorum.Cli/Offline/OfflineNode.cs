@@ -54,7 +54,7 @@ internal sealed class OfflineNode
     {
         var addresses = members.Members.Select(member => member.Contact.PeerAddress);
         if (ReplacementGuard.FindConflictAsync(options, source, intent, addresses).GetAwaiter().GetResult() is { } conflict)
-            throw new CommandFailedException(ExitCode.Failed, $"{conflict} {advice}");
+            throw new CommandFailedException($"{conflict} {advice}");
     }
 
     public static void PrintKind(bool isFork) => Console.WriteLine(isFork
@@ -90,7 +90,7 @@ internal sealed class OfflineNode
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+            throw new CommandFailedException(e.Message, e);
         }
     }
 
@@ -110,7 +110,7 @@ internal sealed class OfflineNode
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+            throw new CommandFailedException(e.Message, e);
         }
     }
 

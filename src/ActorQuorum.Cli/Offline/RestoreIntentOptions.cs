@@ -29,7 +29,7 @@ internal sealed class RestoreIntentOptions(string forkName, string forkDescripti
     /// <summary>Returns null if neither option is given.</summary>
     public ClusterIntent? GetValue(ParseResult parsed) => (parsed.GetValue(_fork), parsed.GetValue(_replace)) switch
     {
-        (true, true) => throw new CommandFailedException(ExitCode.Usage, $"{forkName} and {_replace.Name} exclude each other."),
+        (true, true) => throw CommandFailedException.Usage($"{forkName} and {_replace.Name} exclude each other."),
         (true, false) => ClusterIntent.Fork,
         (false, true) => ClusterIntent.Replace,
         _ => null,

@@ -50,7 +50,7 @@ internal sealed class RunningNode : IDisposable
         return dump.Header.MemberId == _identity.Member.Value && dump.Header.ClusterId == _identity.ClusterId
             ? dump
             : throw new CommandFailedException(
-                ExitCode.Failed, $"{_inUse.Message} A different node is responding at its address {_endpoint.Address}: "
+                $"{_inUse.Message} A different node is responding at its address {_endpoint.Address}: "
                 + $"{dump.Name} of cluster {dump.Header.ClusterId:x16}. Nothing was changed.");
     }
 
@@ -76,7 +76,6 @@ internal sealed class RunningNode : IDisposable
         catch (CallFailedException e) when (e.Failure == CallFailure.NotSent)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"{_inUse.Message} No node is responding at its address {_endpoint.Address}: {e.Message}. Nothing was changed.",
                 e);
         }
@@ -89,7 +88,7 @@ internal sealed class RunningNode : IDisposable
         }
         catch (CallFailedException e)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"{_endpoint.Address}: {e.Message}", e);
+            throw new CommandFailedException($"{_endpoint.Address}: {e.Message}", e);
         }
     }
 }

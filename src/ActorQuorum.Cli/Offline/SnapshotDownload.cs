@@ -22,7 +22,7 @@ internal static class SnapshotDownload
     public static async Task PrintAsync(BackupSources sources, CancellationToken cancellationToken)
     {
         if (!Console.IsOutputRedirected)
-            throw new CommandFailedException(ExitCode.Usage, "a snapshot is binary, so redirect the output to a file or a program.");
+            throw CommandFailedException.Usage("a snapshot is binary, so redirect the output to a file or a program.");
         using var output = new SnapshotOutput();
         await sources.DownloadFromBestAsync(PrintFromAsync);
         await Console.Error.WriteLineAsync($"Wrote {output.SizeBytes} bytes, and verified their hash.", CancellationToken.None);
@@ -37,7 +37,7 @@ internal static class SnapshotDownload
             }
             catch (CallFailedException failure) when (output.SizeBytes > 0)
             {
-                throw new CommandFailedException(ExitCode.Failed, $"{Incomplete}: {failure.Message}. Discard the output.", failure);
+                throw new CommandFailedException($"{Incomplete}: {failure.Message}. Discard the output.", failure);
             }
 
             output.Complete();

@@ -36,7 +36,7 @@ internal sealed class SnapshotOutput : IDisposable
     public void Complete()
     {
         if (!_hash.GetHashAndReset().AsSpan().SequenceEqual(_held))
-            throw new CommandFailedException(ExitCode.Failed, "the snapshot is corrupt or incomplete. Discard the output, and try again.");
+            throw new CommandFailedException("the snapshot is corrupt or incomplete. Discard the output, and try again.");
         Write(_held);
     }
 
@@ -67,7 +67,7 @@ internal sealed class SnapshotOutput : IDisposable
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"cannot write the snapshot to standard output: {failure.Message}", failure);
+            throw new CommandFailedException($"cannot write the snapshot to standard output: {failure.Message}", failure);
         }
     }
 }

@@ -53,7 +53,7 @@ internal sealed class SnapshotSummary
     /// <summary>Opens a snapshot that the user has named.</summary>
     public static IFile Open(string path) => Directory.Exists(path)
         ? throw new CommandFailedException(
-            ExitCode.Failed, $"{path} is a directory. Name a snapshot file, or member/snap/db in the data directory of a stopped etcd.")
+            $"{path} is a directory. Name a snapshot file, or member/snap/db in the data directory of a stopped etcd.")
         : LocalFile.OpenRead(path);
 
     /// <exception cref="IOException">The snapshot is corrupt, or cannot be used.</exception>

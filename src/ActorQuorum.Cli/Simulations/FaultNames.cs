@@ -51,8 +51,7 @@ internal static class FaultNames
         var kinds = Enum.GetValues<VotingFaultKind>();
         foreach (var kind in kinds)
             if (ToKebabCase(kind.ToString()) == name) return kind;
-        throw new CommandFailedException(
-            ExitCode.Usage,
+        throw CommandFailedException.Usage(
             $"the broadcast election has no fault '{name}'; "
             + $"use {string.Join(", ", kinds.Select(kind => ToKebabCase(kind.ToString())))}, or all, or none.");
     }
@@ -60,7 +59,7 @@ internal static class FaultNames
     private static FaultKind ParseFault(string name) =>
         ByName.TryGetValue(name, out var fault)
             ? fault
-            : throw new CommandFailedException(ExitCode.Usage, $"there is no fault '{name}'; use {All}, or all, or none.");
+            : throw CommandFailedException.Usage($"there is no fault '{name}'; use {All}, or all, or none.");
 
     private static string GetName(FaultKind fault) => ToKebabCase(fault.ToString());
 

@@ -145,7 +145,7 @@ internal sealed class ReplayServer : IAsyncDisposable
     private static (ulong Seed, RunSettings Settings, RecordingWindow Window) Read(IQueryCollection query)
     {
         if (!ulong.TryParse(query["seed"], NumberStyles.None, CultureInfo.InvariantCulture, out var seed))
-            throw new CommandFailedException(ExitCode.Usage, $"'{query["seed"]}' is not a seed. A seed is a whole number.");
+            throw CommandFailedException.Usage($"'{query["seed"]}' is not a seed. A seed is a whole number.");
         var defaults = RunSettings.Default;
         var nodes = NumberRange.Check("nodes", (int)Number(query, "nodes", defaults.Nodes, int.MaxValue), 1, RunSettings.MaxNodes);
         var duration = TimeSpan.FromSeconds(Number(query, "duration", defaults.Duration.TotalSeconds, TimeSpan.FromHours(1).TotalSeconds));
@@ -164,7 +164,7 @@ internal sealed class ReplayServer : IAsyncDisposable
         return double.TryParse(query[name], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value)
             && value >= 0 && value <= max
             ? value
-            : throw new CommandFailedException(
-                ExitCode.Usage, $"{name}={query[name]} is not a number from 0 to {max}.");
+            : throw CommandFailedException.Usage(
+                $"{name}={query[name]} is not a number from 0 to {max}.");
     }
 }

@@ -14,9 +14,9 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
     {
         var parts = text.Split("..");
         if (parts.Length != 2 || !TryParse(parts[0], out var first) || !TryParse(parts[1], out var last))
-            throw new CommandFailedException(ExitCode.Usage, $"'{text}' is not a range of seeds: write --seeds 1..1000.");
+            throw CommandFailedException.Usage($"'{text}' is not a range of seeds: write --seeds 1..1000.");
         if (last < first)
-            throw new CommandFailedException(ExitCode.Usage, $"the range {text} is in the wrong order: write --seeds {last}..{first}.");
+            throw CommandFailedException.Usage($"the range {text} is in the wrong order: write --seeds {last}..{first}.");
         return new(first, last);
     }
 

@@ -31,15 +31,13 @@ internal sealed class TxnScript(TextInput input, Keyspace keys, TextWriter? prom
         ReadPart("failure requests (get, put, del):", line => txn.Failure.Add(requests.Parse(line)));
         if (txn is { Compare: [], Success: [], Failure: [_, ..] })
         {
-            throw new CommandFailedException(
-                ExitCode.Usage,
+            throw CommandFailedException.Usage(
                 "the transaction has only failure requests, which never run without a comparison. Each blank line ends a part: "
                 + "remove the extra ones.");
         }
 
         if (prompts is not null || _hasEnded || input.ReadNonBlankLine() is not { } extra) return txn;
-        throw new CommandFailedException(
-            ExitCode.Usage,
+        throw CommandFailedException.Usage(
             $"line {input.LineNumber} of the transaction, '{Shorten(extra)}', is after its third part. Each blank line ends a part: "
             + "remove the extra ones.");
     }
@@ -62,8 +60,7 @@ internal sealed class TxnScript(TextInput input, Keyspace keys, TextWriter? prom
             }
             catch (FormatException e)
             {
-                throw new CommandFailedException(
-                    ExitCode.Usage,
+                throw CommandFailedException.Usage(
                     $"line {input.LineNumber} of the transaction, '{Shorten(line)}': {Shorten(e.Message).TrimEnd('.')}.",
                     e);
             }
@@ -76,7 +73,7 @@ internal sealed class TxnScript(TextInput input, Keyspace keys, TextWriter? prom
     private string? NextLine()
     {
         if (input.LineNumber == MaxLines)
-            throw new CommandFailedException(ExitCode.Usage, $"the transaction has over {MaxLines} lines: split it.");
+            throw CommandFailedException.Usage($"the transaction has over {MaxLines} lines: split it.");
         var line = input.ReadLine();
         _hasEnded = line is null;
         return string.IsNullOrWhiteSpace(line) ? null : line.Trim();

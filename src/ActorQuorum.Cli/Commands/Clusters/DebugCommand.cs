@@ -38,7 +38,7 @@ internal static class DebugCommand
         {
             var hasNode = parsed.GetValue(node) is not null;
             if (hasNode == parsed.GetValue(all))
-                throw new CommandFailedException(ExitCode.Usage, "pass either a NODE (its name, ID or client address) or --all, not both.");
+                throw CommandFailedException.Usage("pass either a NODE (its name, ID or client address) or --all, not both.");
             using var etcd = client.Connect(parsed);
             var targets = await FindTargetsAsync(etcd, parsed.GetValue(node));
             var dumps = await Task.WhenAll(targets.Select(target => GetDumpAsync(etcd, target)));
@@ -57,7 +57,7 @@ internal static class DebugCommand
         return match is not null
             ? [ToTarget(match)]
             : throw new CommandFailedException(
-                ExitCode.Failed, $"'{node}' is not a member; the members are {string.Join(", ", members.Select(member => member.Name))}.");
+                $"'{node}' is not a member; the members are {string.Join(", ", members.Select(member => member.Name))}.");
     }
 
     private static bool MatchesId(ulong id, string text) =>
@@ -66,7 +66,7 @@ internal static class DebugCommand
     private static Target ToTarget(Member member) => new(
         member.Name,
         EndpointAddress.Parse(member.ClientURLs.FirstOrDefault() ?? "")
-            ?? throw new CommandFailedException(ExitCode.Failed, $"{member.Name} has no valid client address (http://host:port)."));
+            ?? throw new CommandFailedException($"{member.Name} has no valid client address (http://host:port)."));
 
     private static async Task<MemberDump> GetDumpAsync(EtcdClient etcd, Target target)
     {
@@ -109,7 +109,7 @@ internal static class DebugCommand
         if (dumps.Any(dump => dump.Dump is not null)) return ExitCode.Ok;
         return dumps is [var only]
             ? throw new CommandFailedException(
-                ExitCode.Failed, $"{only.Address}: {only.Reason}. Is this an ActorQuorum node? Check with `aq status`.")
+                $"{only.Address}: {only.Reason}. Is this an ActorQuorum node? Check with `aq status`.")
             : ExitCode.NoQuorum;
     }
 

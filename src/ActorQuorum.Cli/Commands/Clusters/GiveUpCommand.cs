@@ -80,11 +80,10 @@ internal static class GiveUpCommand
             }
         }
 
-        if (found.Count == 0 && failures.Count > 0) throw new CommandFailedException(ExitCode.Failed, string.Join("; ", failures));
+        if (found.Count == 0 && failures.Count > 0) throw new CommandFailedException(string.Join("; ", failures));
         if (request.Keys.Except(found).ToList() is { Count: > 0 } kept)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"these keys are not known to be lost, and were left unchanged: {string.Join(", ", kept)}. "
                 + "`aq give-up` lists the lost keys.");
         }

@@ -53,7 +53,6 @@ internal static class MemberSyntax
         members.FirstOrDefault(member => member.Name == word)
         ?? members.FirstOrDefault(member => Invocation.Show.Id(member.ID) == word.ToLowerInvariant().TrimStart('0'))
         ?? throw new CommandFailedException(
-            ExitCode.Failed,
             $"there is no member '{word}'; the members are "
             + $"{string.Join(", ", members.Select(member => member.Name.Length > 0 ? member.Name : Invocation.Show.Id(member.ID)))}."))];
 

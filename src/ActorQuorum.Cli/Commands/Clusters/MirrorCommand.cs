@@ -47,7 +47,7 @@ internal static class MirrorCommand
         command.SetAction(async (parsed, stop) =>
         {
             if (parsed.GetValue(withoutSource) && !parsed.GetValue(finish))
-                throw new CommandFailedException(ExitCode.Usage, "--without-source needs --finish.");
+                throw CommandFailedException.Usage("--without-source needs --finish.");
             using var source = from.Connect(parsed, timeout.GetValue(parsed), stop);
             using var target = to.Connect(parsed, timeout.GetValue(parsed), stop);
             try
@@ -63,12 +63,12 @@ internal static class MirrorCommand
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
-                if (parsed.GetValue(finish)) throw new CommandFailedException(ExitCode.Failed, "interrupted before the target was "
+                if (parsed.GetValue(finish)) throw new CommandFailedException("interrupted before the target was "
                     + "verified. Run the command again.");
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw new CommandFailedException(ExitCode.Failed, $"{e.Message} Check --state, and that no other mirror is running.", e);
+                throw new CommandFailedException($"{e.Message} Check --state, and that no other mirror is running.", e);
             }
 
             return ExitCode.Ok;
@@ -84,13 +84,13 @@ internal static class MirrorCommand
     {
         var text = $"this mirror has finished at revision {state.Revision} of the source, and does not copy later changes. To mirror "
             + "again, use an empty target and a new --state.";
-        if (!shouldFinish) throw new CommandFailedException(ExitCode.Failed, text);
+        if (!shouldFinish) throw new CommandFailedException(text);
         Console.WriteLine($"Nothing to do: {text}");
     }
 
     private static async Task FinishWithoutSourceAsync(MirrorSide target, MirrorState state)
     {
-        if (state.IsNew) throw new CommandFailedException(ExitCode.Usage, $"{state.Path} is missing. Pass the --state of the mirror.");
+        if (state.IsNew) throw CommandFailedException.Usage($"{state.Path} is missing. Pass the --state of the mirror.");
         using var leaseRecords = new LeaseRecordFile($"{state.Path}.leases");
         await new MirrorFinish(target, new(target, state), state, leaseRecords).FinishWithoutSourceAsync();
     }
@@ -100,7 +100,7 @@ internal static class MirrorCommand
     {
         if (state.IsNew) state.Source = (await source.ReadHeaderAsync()).ClusterId;
         if (state.Source == state.Target && await target.IsSameClusterAsync(source))
-            throw new CommandFailedException(ExitCode.Usage, "--from and --to are the same cluster.");
+            throw CommandFailedException.Usage("--from and --to are the same cluster.");
         var writer = new TargetWriter(target, state);
         await writer.StartAsync(isConfirmed);
 
@@ -150,7 +150,7 @@ internal static class MirrorCommand
             }
             catch (ArgumentException e)
             {
-                throw new CommandFailedException(ExitCode.Usage, e.Message, e);
+                throw CommandFailedException.Usage(e.Message, e);
             }
         }
     }

@@ -37,7 +37,7 @@ internal static class MoveLeaderCommand
             }
             catch (CallFailedException e)
             {
-                throw new CommandFailedException(ExitCode.Failed, $"{leader.Address}: {e.Message}. `aq status` shows the leader.", e);
+                throw new CommandFailedException($"{leader.Address}: {e.Message}. `aq status` shows the leader.", e);
             }
 
             if (client.Format(parsed) == OutputFormat.Simple) Console.WriteLine($"Member {Show.Id(target.ID)} is the leader");
@@ -60,6 +60,6 @@ internal static class MoveLeaderCommand
                 hint = $" The leader is {leader.Name}: pass --endpoints {url}.";
         }
 
-        throw new CommandFailedException(ExitCode.Failed, $"none of the endpoints is the leader.{hint}");
+        throw new CommandFailedException($"none of the endpoints is the leader.{hint}");
     }
 }

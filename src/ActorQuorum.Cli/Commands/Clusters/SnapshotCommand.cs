@@ -72,7 +72,7 @@ internal static class SnapshotCommand
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+                throw new CommandFailedException(e.Message, e);
             }
         });
         return command;
@@ -80,7 +80,7 @@ internal static class SnapshotCommand
 
     private static SnapshotSummary SaveOffline(NodeOptions options, string path)
     {
-        if (path == "-") throw new CommandFailedException(ExitCode.Usage, "--offline cannot write to standard output. Name a file.");
+        if (path == "-") throw CommandFailedException.Usage("--offline cannot write to standard output. Name a file.");
         using var node = OfflineNode.OpenStore(options);
         using var file = new AtomicFile(path);
         file.Close();

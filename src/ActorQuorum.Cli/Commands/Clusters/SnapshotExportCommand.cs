@@ -48,12 +48,12 @@ internal static class SnapshotExportCommand
         var temporaryFolder = $"{path}.part";
         NewFile.Check(path, createsFolder: true);
         using var file = SnapshotSummary.Open(source);
-        if (BoltHeader.IsPresent(file)) throw new CommandFailedException(ExitCode.Usage, $"{source} is already an etcd snapshot.");
+        if (BoltHeader.IsPresent(file)) throw CommandFailedException.Usage($"{source} is already an etcd snapshot.");
         Dictionary<string, string> passwords = [];
         foreach (var (name, password) in users.Select(user => Login.Split(user)))
         {
             if ((passwords[name] = password ?? (Console.IsInputRedirected ? "" : PasswordPrompt.Ask(name))).Length == 0)
-                throw new CommandFailedException(ExitCode.Usage, $"the password is missing: pass --password {name}:PASSWORD.");
+                throw CommandFailedException.Usage($"the password is missing: pass --password {name}:PASSWORD.");
         }
 
         var lockFile = LockTemporaryFolder(temporaryFolder);
@@ -83,8 +83,8 @@ internal static class SnapshotExportCommand
         var isForeign = Directory.Exists(temporaryFolder) && Directory.EnumerateFileSystemEntries(temporaryFolder).Any()
             && !File.Exists(lockPath);
         if (isForeign || File.Exists(temporaryFolder))
-            throw new CommandFailedException(
-                ExitCode.Usage, $"{temporaryFolder} already exists. Delete it, unless another export is running.");
+            throw CommandFailedException.Usage(
+                $"{temporaryFolder} already exists. Delete it, unless another export is running.");
         new LocalFileSystem().CreateDirectory(temporaryFolder);
         FileStream lockFile;
         try
@@ -93,7 +93,7 @@ internal static class SnapshotExportCommand
         }
         catch (IOException e)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"{e.Message} Check that no other export is writing this file.", e);
+            throw new CommandFailedException($"{e.Message} Check that no other export is writing this file.", e);
         }
 
         Clear(temporaryFolder);

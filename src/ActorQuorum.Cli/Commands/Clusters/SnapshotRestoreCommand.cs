@@ -92,7 +92,7 @@ internal sealed class SnapshotRestoreCommand
     {
         var (flag, sources) = (_etcd.FindGiven(parsed), _configuration.GetSources(parsed));
         if (flag is not null && sources.Files.Count > 0)
-            throw new CommandFailedException(ExitCode.Usage, $"{flag} and --config both describe the cluster. Use only one of them.");
+            throw CommandFailedException.Usage($"{flag} and --config both describe the cluster. Use only one of them.");
         var isConfigured = IsConfigured(parsed);
         var options = isConfigured ? _configuration.Load(parsed) : _etcd.ToOptions(parsed, sources);
         foreach (var warning in options.Warnings) ErrorLine.Write(warning);
@@ -107,10 +107,10 @@ internal sealed class SnapshotRestoreCommand
         var (path, configured) = (parsed.GetRequiredValue(_file), LoadOptions(parsed));
         var options = parsed.GetValue(_directory) is { Length: > 0 } directory ? configured with { DataDirectory = directory } : configured;
         if (OperatingSystem.IsWindows() && WindowsNames.FindProblem(options.DataDirectory) is { } problem)
-            throw new CommandFailedException(ExitCode.Usage, $"{options.DataDirectory} {problem}.");
+            throw CommandFailedException.Usage($"{options.DataDirectory} {problem}.");
         var change = new RevisionChange(parsed.GetValue(_bump), parsed.GetValue(_markCompacted));
         if (change.Bump is < 0 or > RevisionChange.MaxBump)
-            throw new CommandFailedException(ExitCode.Usage, $"{_bump.Name} must be between 0 and {RevisionChange.MaxBump}.");
+            throw CommandFailedException.Usage($"{_bump.Name} must be between 0 and {RevisionChange.MaxBump}.");
         var restore = new SnapshotRestore(new LocalFileSystem(), options, OfflineNode.NewIncarnation)
         {
             Change = change, Intent = _intent.GetValue(parsed),

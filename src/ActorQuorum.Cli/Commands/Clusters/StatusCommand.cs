@@ -31,7 +31,7 @@ internal static class StatusCommand
             var rows = await Task.WhenAll(etcd.Endpoints.Select(endpoint => GetRowAsync(etcd, endpoint)));
             Print(rows, client.Format(parsed));
             if (rows.All(row => row.Status is null) && rows.Any(row => EtcdErrors.NeedsLogin(row.Reason)))
-                throw new CommandFailedException(ExitCode.Failed, EtcdClient.NoUserAdvice);
+                throw new CommandFailedException(EtcdClient.NoUserAdvice);
             ThrowIfSeveralClusters(rows);
             return GetExitCode(rows);
         });
@@ -48,7 +48,6 @@ internal static class StatusCommand
         ];
         if (clusters.Length <= 1) return;
         throw new CommandFailedException(
-            ExitCode.Failed,
             $"the endpoints belong to {clusters.Length} different clusters, which do not share their data: {string.Join(", ", clusters)}. "
             + "Check the endpoints. If several members were restored or recovered, keep one of them. "
             + "Stop and reset the others, add them with `aq member add`, and start them with --join.");

@@ -80,7 +80,7 @@ internal static class LeaseCommand
                 using var etcd = client.Connect(parsed);
                 var renewed = await etcd.LeaseKeepAliveAsync(lease);
                 if (renewed.TTL <= 0)
-                    throw new CommandFailedException(ExitCode.Failed, $"lease {LeaseSyntax.FormatId(lease)} expired or revoked.");
+                    throw new CommandFailedException($"lease {LeaseSyntax.FormatId(lease)} expired or revoked.");
                 new LeaseOutput(lease, renewed.TTL) { Plain = $"lease {LeaseSyntax.FormatId(lease)} keepalived with TTL({renewed.TTL})" }
                     .Print(client.Format(parsed));
                 if (parsed.GetValue(once)) return ExitCode.Ok;

@@ -40,7 +40,7 @@ internal static class WatchCommand
             {
                 Key = first, RangeEnd = end, StartRevision = parsed.GetValue(revision), PrevKv = parsed.GetValue(previous),
             };
-            if (request.StartRevision < 0) throw new CommandFailedException(ExitCode.Usage, "--rev is negative: the first revision is 1.");
+            if (request.StartRevision < 0) throw CommandFailedException.Usage("--rev is negative: the first revision is 1.");
             using var session = new WatchSession(() => client.Connect(parsed), client.Timeout(parsed));
             return await session.RunAsync(request, new WatchOutput(client.Format(parsed), keys).Print, cancellationToken);
         });

@@ -115,7 +115,7 @@ internal static class JournalBackupCommands
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"cannot write {folder}: {e.Message}", e);
+            throw new CommandFailedException($"cannot write {folder}: {e.Message}", e);
         }
 
         if (journal.Format == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteStrings("clusters", names)));

@@ -84,7 +84,7 @@ internal static class JournalClusterCommands
             {
                 var added = parsed.GetRequiredValue(name);
                 throw new CommandFailedException(
-                    ExitCode.Failed, $"'{added}' was added before, so --relieve has no effect. Add another cluster.");
+                    $"'{added}' was added before, so --relieve has no effect. Add another cluster.");
             }
 
             ErrorLine.Write("Back up every cluster now, because earlier backups do not include the new cluster.");
@@ -156,7 +156,7 @@ internal static class JournalClusterCommands
     private static void RequireServing(List<JournalClusterStatus> clusters)
     {
         if (clusters.Select(cluster => cluster.Problem?.Message).OfType<string>().ToList() is [_, ..] problems)
-            throw new CommandFailedException(ExitCode.Failed, string.Join(" ", problems.Select(text => $"{text.TrimEnd('.')}.")));
+            throw new CommandFailedException(string.Join(" ", problems.Select(text => $"{text.TrimEnd('.')}.")));
     }
 
     /// <summary>
@@ -167,6 +167,6 @@ internal static class JournalClusterCommands
     {
         var recorded = map?.Find(name) is >= 0 and var number ? map.Clusters[number].Endpoints : "";
         if (recorded.Length == 0 || recorded.Split(',').Intersect(endpoints).Any()) return;
-        throw new CommandFailedException(ExitCode.Usage, $"the journal has a cluster '{name}' at {recorded}. Choose another name.");
+        throw CommandFailedException.Usage($"the journal has a cluster '{name}' at {recorded}. Choose another name.");
     }
 }

@@ -89,7 +89,7 @@ internal static class JournalCommand
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw new CommandFailedException(ExitCode.Failed, $"cannot write {path}: {e.Message}", e);
+                throw new CommandFailedException($"cannot write {path}: {e.Message}", e);
             }
 
             JournalOutput.PrintExport(path, counts.Events, counts.Snapshots, open.Format);
@@ -111,7 +111,7 @@ internal static class JournalCommand
             if (persistenceId is not null && await journal.Browser.SummarizeAsync(persistenceId) is { Highest: 0, Snapshots: 0 })
             {
                 throw new CommandFailedException(
-                    ExitCode.Failed, $"'{TerminalText.Escape(persistenceId)}' has no events and no snapshots. Try: aq journal list");
+                    $"'{TerminalText.Escape(persistenceId)}' has no events and no snapshots. Try: aq journal list");
             }
 
             foreach (var (kind, name) in persistenceId is null ? parts : parts[..2])
@@ -180,10 +180,10 @@ internal static class JournalCommand
                 : position is null || (id is not null && start is not null && after is null)
                     ? "--after needs an offset that this command has printed, or a sequence number if you pass a persistence ID."
                 : null;
-            if (usageError is not null) throw new CommandFailedException(ExitCode.Usage, usageError);
+            if (usageError is not null) throw CommandFailedException.Usage(usageError);
             var highest = id is null ? 0 : (await journal.Browser.SummarizeAsync(id)).Highest;
             if (id is not null && highest == 0 && !isLive)
-                throw new CommandFailedException(ExitCode.Failed, $"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
+                throw new CommandFailedException($"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
 
             // For a persistence ID, translate --last into the sequence number to start after.
             after ??= highest - last;

@@ -127,7 +127,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
 
         var advice = others.Count == 0 ? "" : $" Pass --key-prefix to choose another one: {string.Join(", ", others)}.";
         var note = $"The journal '{keys.Prefix}' is empty.{advice}";
-        if (FailsIfEmpty) throw new CommandFailedException(ExitCode.Failed, note);
+        if (FailsIfEmpty) throw new CommandFailedException(note);
         ErrorLine.Write(note);
     }
 
@@ -135,6 +135,6 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
     {
         null => null,
         var prefix when PersistenceKeys.IsName(prefix) => new(prefix),
-        _ => throw new CommandFailedException(ExitCode.Usage, $"{option.Name}: {PersistenceKeys.NameRule}."),
+        _ => throw CommandFailedException.Usage($"{option.Name}: {PersistenceKeys.NameRule}."),
     };
 }

@@ -101,7 +101,7 @@ internal sealed class JournalProjectionCommand
         {
             var unknown = $"journal '{journal.Router.Keys.Prefix}' has no projection '{name}'.";
             if (parsed.GetValue(_from) is null)
-                throw new CommandFailedException(ExitCode.Failed, $"the {unknown} Check the name, and --key-prefix.");
+                throw new CommandFailedException($"the {unknown} Check the name, and --key-prefix.");
             ErrorLine.Write($"The {unknown} The offset will apply when an application adds this projection.");
         }
 
@@ -171,7 +171,7 @@ internal sealed class JournalProjectionCommand
         if (text != "end" && (await admin.ReadAsync(advice.Name, default)).Any(registration => registration.MayBeWorking))
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"the projection may be running. Run `{advice.Command} --stop`, prepare its read model, and retry.");
+                $"the projection may be running. Run `{advice.Command} --stop`, prepare its read model, and retry.");
         }
 
         if (text != "end" && await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEventsWarning);

@@ -118,8 +118,7 @@ internal static class JournalRepairCommands
         var missing = await ExportComparison.FindMissingAsync(
             journal.Router, journal.Snapshots, persistenceId, EventFile.Read(path), CancellationToken.None);
         if (missing is null) return;
-        throw new CommandFailedException(
-            ExitCode.Usage,
+        throw CommandFailedException.Usage(
             $"{path} lacks {missing} of '{persistenceId}', so nothing was erased. Stop its actor, and export the ID to "
             + "another file. Copy the new lines into the file that you will import, and pass the new, unedited export to --exported.");
     }

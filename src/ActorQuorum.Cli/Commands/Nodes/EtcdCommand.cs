@@ -119,7 +119,7 @@ internal static class EtcdCommand
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+            throw new CommandFailedException(e.Message, e);
         }
     }
 

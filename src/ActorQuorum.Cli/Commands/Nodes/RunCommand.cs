@@ -81,8 +81,8 @@ internal static class RunCommand
     {
         if (runtime is not null) options = options with { Runtime = SettingsReader.Runtimes[runtime] };
         if (join is not null && options.Election.Protocol == ElectionProtocol.Constant)
-            throw new CommandFailedException(
-                ExitCode.Usage, "--join needs election.protocol = raft. In the broadcast election, nodes discover each other.");
+            throw CommandFailedException.Usage(
+                "--join needs election.protocol = raft. In the broadcast election, nodes discover each other.");
         if (options.Election.Protocol == ElectionProtocol.Constant)
         {
             foreach (var warning in options.Warnings) ErrorLine.Write(warning);

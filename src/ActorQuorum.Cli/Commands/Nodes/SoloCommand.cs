@@ -73,8 +73,7 @@ internal sealed class SoloCommand
             return OfflineNode.RunAsync(
                 () => ChangeStoppedNode(parsed, options, getIntent(parsed)),
                 inUse => _discardOptions.IsUsed(parsed)
-                    ? throw new CommandFailedException(
-                        ExitCode.Usage,
+                    ? throw CommandFailedException.Usage(
                         $"{options.Name} is running. Run `aq {command.Name}` without discarding keys, and then `aq give-up`.")
                     : ChangeRunningNodeAsync(parsed, new(options, inUse), getIntent(parsed)));
         });

@@ -156,8 +156,7 @@ internal static class VoteCommand
             catch (CommandFailedException e) when (e.InnerException is InsecurePeersException)
             {
                 // The transport's own message names settings, which this command ignores.
-                throw new CommandFailedException(
-                    ExitCode.Usage,
+                throw CommandFailedException.Usage(
                     $"anyone who can reach {parsed.GetValue(Address)} could join the election. Pass --cacert, --cert and --key "
                     + "(`aq certs` creates the files), or --insecure if only your nodes can reach this port.",
                     e);
@@ -198,7 +197,7 @@ internal static class VoteCommand
         var (authority, certificate, key) = (parsed.GetValue(CaCertificate), parsed.GetValue(Certificate), parsed.GetValue(Key));
         if (authority is null && certificate is null && key is null) return null;
         if (authority is null || certificate is null)
-            throw new CommandFailedException(ExitCode.Usage, "TLS needs both --cacert and --cert.");
+            throw CommandFailedException.Usage("TLS needs both --cacert and --cert.");
         return ConfigurationFactory.ParseString(
             $$"""
             akka.remote.socket.tls {
@@ -229,7 +228,7 @@ internal static class VoteCommand
         }
         catch (UnusableScriptException e)
         {
-            throw new CommandFailedException(ExitCode.Usage, e.Message, e);
+            throw CommandFailedException.Usage(e.Message, e);
         }
     }
 

@@ -94,7 +94,7 @@ internal static class BenchCommand
         }
         catch (OperationCanceledException e) when (stop.IsCancellationRequested)
         {
-            throw new CommandFailedException(ExitCode.Failed, "stopped before anything was measured.", e);
+            throw new CommandFailedException("stopped before anything was measured.", e);
         }
     }
 

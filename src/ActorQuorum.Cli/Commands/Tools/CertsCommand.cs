@@ -64,7 +64,7 @@ internal static class CertsCommand
             Node[] members = [.. listed, .. isConfigured ? LoadNodes(sources) : []];
             var names = parsed.GetValue(users) is { Length: > 0 } userNames ? userNames : [DefaultUser];
             if (names.FirstOrDefault(name => MembersReader.ValidateName(name) is not null) is { } invalidName)
-                throw new CommandFailedException(ExitCode.Usage, $"--user: the name {MembersReader.ValidateName(invalidName)}");
+                throw CommandFailedException.Usage($"--user: the name {MembersReader.ValidateName(invalidName)}");
             try
             {
                 Create(parsed.GetRequiredValue(directory), members, names, lifetime);
@@ -72,7 +72,7 @@ internal static class CertsCommand
             }
             catch (Exception e) when (CertificateFile.IsUnreadable(e))
             {
-                throw new CommandFailedException(ExitCode.Failed, $"cannot create the certificates: {e.Message}", e);
+                throw new CommandFailedException($"cannot create the certificates: {e.Message}", e);
             }
         });
         return command;

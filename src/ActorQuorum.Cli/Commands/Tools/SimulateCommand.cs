@@ -77,14 +77,14 @@ internal static class SimulateCommand
             var chosenRuns = parsed.GetValue(runs)!;
             if (chosenRuns is "pressure" or "journal" or "sick" && (parsed.GetValue(view) || parsed.GetValue(protocol) == "constant"))
             {
-                throw new CommandFailedException(
-                    ExitCode.Usage, $"--runs {chosenRuns} cannot be combined with --view or --protocol constant.");
+                throw CommandFailedException.Usage(
+                    $"--runs {chosenRuns} cannot be combined with --view or --protocol constant.");
             }
 
             if (parsed.GetValue(protocol) == "constant")
             {
                 if (parsed.GetValue(view))
-                    throw new CommandFailedException(ExitCode.Usage, "--view shows Raft only: omit --protocol constant.");
+                    throw CommandFailedException.Usage("--view shows Raft only: omit --protocol constant.");
                 var voting = new VotingSimulationOptions
                 {
                     Seed = range.First,
@@ -100,7 +100,7 @@ internal static class SimulateCommand
                 duration.GetValue(parsed),
                 parsed.GetValue(faults)!);
             if (!parsed.GetValue(view)) return RunAsync(settings, chosenRuns, range, parsed.GetValue(trace), cancellationToken);
-            if (parsed.GetValue(trace) is not null) throw new CommandFailedException(ExitCode.Usage, "pass --trace or --view, not both.");
+            if (parsed.GetValue(trace) is not null) throw CommandFailedException.Usage("pass --trace or --view, not both.");
             return parsed.GetValue(seeds) is null
                 ? ReplaySession.RunAsync(parsed.GetValue(seed) is null ? "#/replay" : settings.GetReplayFragment(range.First))
                 : ViewFailureAsync(settings, range, cancellationToken);
@@ -110,7 +110,7 @@ internal static class SimulateCommand
 
     private static SeedRange ParseSeedRange(ulong? seed, string? seeds) => (seed, seeds) switch
     {
-        (not null, not null) => throw new CommandFailedException(ExitCode.Usage, "pass --seed or --seeds, not both."),
+        (not null, not null) => throw CommandFailedException.Usage("pass --seed or --seeds, not both."),
         ({ } one, null) => new(one, one),
         (null, { } many) => SeedRange.Parse(many),
         _ => new(1, 100),
@@ -173,14 +173,14 @@ internal static class SimulateCommand
     private static StreamWriter? OpenTrace(string? path, SeedRange range)
     {
         if (path is null) return null;
-        if (range.Count > 1) throw new CommandFailedException(ExitCode.Usage, "--trace needs a single --seed.");
+        if (range.Count > 1) throw CommandFailedException.Usage("--trace needs a single --seed.");
         try
         {
             return new(path) { NewLine = "\n" };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"cannot write the trace to {path}: {e.Message}", e);
+            throw new CommandFailedException($"cannot write the trace to {path}: {e.Message}", e);
         }
     }
 
