@@ -74,18 +74,6 @@ internal sealed partial class EtcdClient(
         return CallAsync((node, options) => node.Cluster.MemberListAsync(request, options), isWrite: false);
     }
 
-    public Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request) =>
-        ChangeMembersAsync((node, options) => node.Cluster.MemberAddAsync(request, options));
-
-    public Task<MemberRemoveResponse> MemberRemoveAsync(MemberRemoveRequest request) =>
-        ChangeMembersAsync((node, options) => node.Cluster.MemberRemoveAsync(request, options));
-
-    public Task<MemberUpdateResponse> MemberUpdateAsync(MemberUpdateRequest request) =>
-        ChangeMembersAsync((node, options) => node.Cluster.MemberUpdateAsync(request, options));
-
-    public Task<MemberPromoteResponse> MemberPromoteAsync(MemberPromoteRequest request) =>
-        ChangeMembersAsync((node, options) => node.Cluster.MemberPromoteAsync(request, options));
-
     public Task<MemberListResponse> MembersAsync(Endpoint endpoint) =>
         endpoint.CallAsync((node, options) => node.Cluster.MemberListAsync(new(), options), Remaining);
 
@@ -132,7 +120,7 @@ internal sealed partial class EtcdClient(
     /// Sends a membership change. Write sessions do not deduplicate these changes, so a change is retried only if it is known to have had
     /// no effect.
     /// </summary>
-    private Task<T> ChangeMembersAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start) =>
+    public Task<T> ChangeMembersAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start) =>
         TranslateAsync(_session.Runner.CallAsync(start, CallRules.WriteOnce(Deadline.After(Remaining))));
 
     private static async Task<T> TranslateAsync<T>(Task<T> call)

@@ -7,10 +7,8 @@ namespace ActorQuorum.Cli.Client;
 /// <summary>The watch behind <c>aq watch</c>. If its node fails, it resumes on another node without missing a revision.</summary>
 /// <param name="connect">Connects to the cluster.</param>
 /// <param name="timeout">How long to look for another node.</param>
-internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) : IDisposable
+internal sealed class WatchSession(EtcdClient etcd, TimeSpan timeout)
 {
-    private readonly EtcdClient _etcd = connect();
-
     /// <summary>Prints changes until the watch is cancelled.</summary>
     /// <exception cref="CommandFailedException">
     /// The watch was rejected, its next revision was compacted, or no other node could resume it.
@@ -20,13 +18,13 @@ internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) :
         if (request.StartRevision == 0)
         {
             // Pin the start revision, so that the watch can resume without a gap even if its node fails before the first event.
-            var now = await _etcd.GetAsync(new() { Key = request.Key, RangeEnd = request.RangeEnd, CountOnly = true });
+            var now = await etcd.GetAsync(new() { Key = request.Key, RangeEnd = request.RangeEnd, CountOnly = true });
             request.StartRevision = now.Header.Revision + 1;
         }
 
         try
         {
-            await foreach (var response in _etcd.WatchAsync(request, timeout, cancellationToken)) print(response);
+            await foreach (var response in etcd.WatchAsync(request, timeout, cancellationToken)) print(response);
             return ExitCode.Ok;
         }
         catch (QuorumException e)
@@ -39,6 +37,4 @@ internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) :
                 $"{e.Message}. To start from the oldest available revision, use --rev {e.CompactedRevision}", e);
         }
     }
-
-    public void Dispose() => _etcd.Dispose();
 }

@@ -8,7 +8,7 @@ namespace ActorQuorum.Cli.Invocation;
 /// The command-line options that supply a node's settings: <c>--config</c>, <c>--name</c> and <c>--set</c>. Environment variables override
 /// the files, and <c>--set</c> overrides both.
 /// </summary>
-internal sealed class ConfigurationOptions
+internal sealed class ConfigurationOptions : IOptionGroup
 {
     private readonly Option<string[]> _files = new("--config", "-c")
     {
@@ -33,12 +33,7 @@ internal sealed class ConfigurationOptions
             result.AddError("--set needs KEY=VALUE, such as election.timeout=1s.");
     });
 
-    public void AddTo(Command command)
-    {
-        command.Add(_files);
-        command.Add(_name);
-        command.Add(_settings);
-    }
+    public IEnumerable<Symbol> Symbols => [_files, _name, _settings];
 
     /// <summary>Whether the command line has a file or a setting.</summary>
     public bool IsGiven(ParseResult parsed) => parsed.GetValue(_files) is [_, ..] || parsed.GetValue(_settings) is [_, ..];

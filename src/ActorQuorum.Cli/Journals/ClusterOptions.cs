@@ -14,7 +14,7 @@ internal sealed record NamedClusters(Dictionary<string, string[]> Endpoints, boo
 /// The options <c>--cluster</c> and <c>--trust-map</c>, which tell a command how to reach the other clusters of an Akka.Persistence journal
 /// that is sharded over several clusters.
 /// </summary>
-internal sealed class ClusterOptions
+internal sealed class ClusterOptions : IOptionGroup
 {
     private readonly Option<bool> _trustsMap = new("--trust-map")
     {
@@ -31,11 +31,7 @@ internal sealed class ClusterOptions
     public static string[] ParseEndpoints(string source, string text) =>
         EndpointList.Parse(source, text, error => throw CommandFailedException.Usage(error));
 
-    public void AddTo(System.CommandLine.Command command)
-    {
-        command.Add(Clusters);
-        command.Add(_trustsMap);
-    }
+    public IEnumerable<Symbol> Symbols => [Clusters, _trustsMap];
 
     public NamedClusters GetValue(ParseResult parsed)
     {

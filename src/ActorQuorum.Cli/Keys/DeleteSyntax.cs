@@ -1,19 +1,16 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Keys;
 
 /// <summary>The arguments and options of <c>del</c>, also used in transactions.</summary>
-internal sealed class DeleteSyntax
+internal sealed class DeleteSyntax : IOptionGroup
 {
     private readonly KeyRangeSyntax _span = new();
     private readonly Option<bool> _previous = new("--prev-kv") { Description = "Print the deleted keys and values." };
 
-    public void AddTo(Command command)
-    {
-        _span.AddTo(command);
-        command.Add(_previous);
-    }
+    public IEnumerable<Symbol> Symbols => [.. _span.Symbols, _previous];
 
     public DeleteRangeRequest Read(ParseResult parsed, Keyspace keys)
     {

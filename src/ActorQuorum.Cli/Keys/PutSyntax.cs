@@ -6,7 +6,7 @@ using Google.Protobuf;
 namespace ActorQuorum.Cli.Keys;
 
 /// <summary>The arguments and options of <c>put</c>, also used in transactions.</summary>
-internal sealed class PutSyntax
+internal sealed class PutSyntax : IOptionGroup
 {
     private const string StandardInput = "-";
 
@@ -29,16 +29,7 @@ internal sealed class PutSyntax
     private readonly Option<long?> _lease = LeaseSyntax.Option("--lease", "Attach the key to this lease, so that both expire together.");
     private readonly Option<bool> _ignoreLease = new("--ignore-lease") { Description = "Keep the key's current lease." };
 
-    public void AddTo(Command command)
-    {
-        command.Add(_key);
-        command.Add(_value);
-        command.Add(_file);
-        command.Add(_previous);
-        command.Add(_ignoreValue);
-        command.Add(_lease);
-        command.Add(_ignoreLease);
-    }
+    public IEnumerable<Symbol> Symbols => [_key, _value, _file, _previous, _ignoreValue, _lease, _ignoreLease];
 
     public PutRequest Read(ParseResult parsed, Keyspace keys)
     {

@@ -1,10 +1,11 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Keys;
 
 /// <summary>The arguments and options of <c>get</c>, also used in transactions.</summary>
-internal sealed class RangeSyntax
+internal sealed class RangeSyntax : IOptionGroup
 {
     private static readonly Dictionary<string, RangeRequest.Types.SortTarget> Targets = new()
     {
@@ -33,11 +34,7 @@ internal sealed class RangeSyntax
         _order.AcceptOnlyFromAmong("ascend", "descend");
     }
 
-    public void AddTo(Command command)
-    {
-        _span.AddTo(command);
-        foreach (var option in (Option[])[_limit, _revision, _sortBy, _order, _keysOnly, _countOnly, _serializable]) command.Add(option);
-    }
+    public IEnumerable<Symbol> Symbols => [.. _span.Symbols, _limit, _revision, _sortBy, _order, _keysOnly, _countOnly, _serializable];
 
     public RangeRequest Read(ParseResult parsed, Keyspace keys)
     {

@@ -9,7 +9,7 @@ namespace ActorQuorum.Cli.Offline;
 /// The options <c>--give-up</c> and <c>--give-up-all</c> of <c>aq solo</c> and <c>aq recover</c>. A node that continues alone cannot repair
 /// corrupt data from other members, so the operator must explicitly agree to discard the affected keys.
 /// </summary>
-internal sealed class DiscardOptions
+internal sealed class DiscardOptions : IOptionGroup
 {
     private const int MaxNamedInAdvice = 5;
 
@@ -23,11 +23,7 @@ internal sealed class DiscardOptions
         Description = "Discard all corrupt values, and the keys in corrupt blocks of the index.",
     };
 
-    public void AddTo(Command command)
-    {
-        command.Add(_keys);
-        command.Add(_all);
-    }
+    public IEnumerable<Symbol> Symbols => [_keys, _all];
 
     public bool IsUsed(ParseResult parsed) => parsed.GetValue(_all) || parsed.GetValue(_keys) is [_, ..];
 

@@ -11,7 +11,7 @@ namespace ActorQuorum.Cli.Offline;
 /// The options that <c>aq snapshot restore</c> shares with <c>etcdutl snapshot restore</c>, such as <c>--initial-cluster</c>. They describe
 /// the new cluster instead of a configuration file.
 /// </summary>
-internal sealed class EtcdRestoreFlags
+internal sealed class EtcdRestoreFlags : IOptionGroup
 {
     private readonly Option<string?> _cluster = new("--initial-cluster")
     {
@@ -40,10 +40,7 @@ internal sealed class EtcdRestoreFlags
     public static IEnumerable<Setting> FindReplaced(SettingSources sources) =>
         sources.Layers.SelectMany(layer => layer).Where(IsReplaced);
 
-    public void AddTo(Command command)
-    {
-        foreach (var option in (Option[])[.. ClusterFlags, _logDirectory, _mapSize]) command.Add(option);
-    }
+    public IEnumerable<Symbol> Symbols => [.. ClusterFlags, _logDirectory, _mapSize];
 
     /// <summary>Returns the name of a given option that describes the cluster, or null.</summary>
     public string? FindGiven(ParseResult parsed) => ClusterFlags.FirstOrDefault(option => parsed.GetValue(option) is not null)?.Name;

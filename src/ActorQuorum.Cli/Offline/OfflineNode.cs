@@ -12,7 +12,7 @@ using ActorQuorum.Platform.LocalFiles;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>The common parts of commands that change a node's data directory: options, confirmation and errors.</summary>
-internal sealed class OfflineNode
+internal sealed class OfflineNode : IOptionGroup
 {
     private readonly ConfigurationOptions _configuration = new();
     private readonly Confirmation _confirmation = new();
@@ -68,11 +68,7 @@ internal sealed class OfflineNode
         Console.WriteLine("Set cluster.join to all client addresses on every member, so that a member can rejoin after losing its disk.");
     }
 
-    public void AddTo(Command command)
-    {
-        _configuration.AddTo(command);
-        command.Add(_confirmation.Option);
-    }
+    public IEnumerable<Symbol> Symbols => [.. _configuration.Symbols, _confirmation.Option];
 
     public NodeOptions LoadOptions(ParseResult parsed)
     {

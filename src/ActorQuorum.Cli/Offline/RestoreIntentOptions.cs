@@ -11,7 +11,7 @@ namespace ActorQuorum.Cli.Offline;
 /// <summary>The options with which an operator says whether a restore creates a fork or a replacement.</summary>
 /// <param name="forkName">The name of the option that asks for a fork.</param>
 /// <param name="forkDescription">Its help text.</param>
-internal sealed class RestoreIntentOptions(string forkName, string forkDescription)
+internal sealed class RestoreIntentOptions(string forkName, string forkDescription) : IOptionGroup
 {
     private readonly Option<bool> _fork = new(forkName) { Description = forkDescription };
 
@@ -20,11 +20,7 @@ internal sealed class RestoreIntentOptions(string forkName, string forkDescripti
         Description = "Replace the original cluster, even under another cluster.id or from the backup of a fork.",
     };
 
-    public void AddTo(Command command)
-    {
-        command.Add(_fork);
-        command.Add(_replace);
-    }
+    public IEnumerable<Symbol> Symbols => [_fork, _replace];
 
     /// <summary>Returns null if neither option is given.</summary>
     public ClusterIntent? GetValue(ParseResult parsed) => (parsed.GetValue(_fork), parsed.GetValue(_replace)) switch

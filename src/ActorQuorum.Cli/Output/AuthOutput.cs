@@ -8,6 +8,12 @@ namespace ActorQuorum.Cli.Output;
 /// <summary>Prints users, roles and permissions.</summary>
 internal static class AuthOutput
 {
+    public static void PrintConfirmation(string text, OutputFormat format)
+    {
+        if (format == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteString("result", text)));
+        else TerminalText.WriteLine(text);
+    }
+
     public static void PrintNames(string column, IEnumerable<string> names, OutputFormat format)
     {
         if (format == OutputFormat.Json)

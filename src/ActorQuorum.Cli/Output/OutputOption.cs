@@ -5,22 +5,20 @@ namespace ActorQuorum.Cli.Output;
 /// <summary>
 /// The <c>--output</c> option, which selects a command's <see cref="OutputFormat"/>. It also accepts etcdctl's name, <c>--write-out</c>.
 /// </summary>
-internal sealed class OutputOption
+internal sealed class OutputOption : Option<string?>
 {
     private readonly OutputFormat _defaultFormat;
-    private readonly Option<string?> _option;
-
-    public Option Option => _option;
 
     public OutputOption(OutputFormat defaultFormat)
+        : base("--output", "-o", "--write-out", "-w")
     {
         _defaultFormat = defaultFormat;
-        _option = new("--output", "-o", "--write-out", "-w") { Description = $"The output format [default: {GetName(defaultFormat)}]." };
-        _option.AcceptOnlyFromAmong([.. Enum.GetValues<OutputFormat>().Select(GetName)]);
+        Description = $"The output format [default: {GetName(defaultFormat)}].";
+        this.AcceptOnlyFromAmong([.. Enum.GetValues<OutputFormat>().Select(GetName)]);
     }
 
     public OutputFormat GetValue(ParseResult parsed) =>
-        parsed.GetValue(_option) is { } word ? Enum.Parse<OutputFormat>(word, ignoreCase: true) : _defaultFormat;
+        parsed.GetValue(this) is { } word ? Enum.Parse<OutputFormat>(word, ignoreCase: true) : _defaultFormat;
 
 #pragma warning disable CA1308 // The names on the command line are in lower case. They are not converted back.
     private static string GetName(OutputFormat format) => format.ToString().ToLowerInvariant();

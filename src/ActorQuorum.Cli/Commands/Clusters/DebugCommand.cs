@@ -20,7 +20,6 @@ internal static class DebugCommand
             Description = "The name or ID of a member, or the client address (host:port) of any node.", Arity = ArgumentArity.ZeroOrOne,
         };
         var all = new Option<bool>("--all") { Description = "Show all members, side by side." };
-        var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             "debug",
             "Shows the internal state of a node, such as its log, followers and queues. The command also works when the cluster has no "
@@ -33,19 +32,16 @@ internal static class DebugCommand
         {
             node, all,
         };
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
             var hasNode = parsed.GetValue(node) is not null;
             if (hasNode == parsed.GetValue(all))
                 throw CommandFailedException.Usage("pass either a NODE (its name, ID or client address) or --all, not both.");
-            using var etcd = client.Connect(parsed);
-            var targets = await FindTargetsAsync(etcd, parsed.GetValue(node));
-            var dumps = await Task.WhenAll(targets.Select(target => GetDumpAsync(etcd, target)));
-            DumpOutput.Print(dumps, client.Format(parsed));
+            var targets = await FindTargetsAsync(client.Etcd, parsed.GetValue(node));
+            var dumps = await Task.WhenAll(targets.Select(target => GetDumpAsync(client.Etcd, target)));
+            DumpOutput.Print(dumps, client.Format);
             return GetExitCode(dumps);
-        });
-        return command;
+        }, OutputFormat.Table);
     }
 
     private static async Task<Target[]> FindTargetsAsync(EtcdClient etcd, string? node)

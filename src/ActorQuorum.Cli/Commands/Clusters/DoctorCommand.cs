@@ -17,15 +17,16 @@ internal static class DoctorCommand
     public static Command Build()
     {
         var client = new ClientOptions(OutputFormat.Simple);
+        var clusters = new ClusterOptions();
         var command = new DocumentedCommand(
             "doctor",
             "Diagnoses every member and suggests a remedy for each problem. The checks cover connections, versions, clocks, disks, memory, "
             + "certificates and backups. The command exits with 1 if a check fails.",
             "aq doctor",
-            "aq doctor --endpoints 127.0.0.1:2391 -o json");
-        var clusters = new ClusterOptions();
-        client.AddTo(command);
-        clusters.AddTo(command);
+            "aq doctor --endpoints 127.0.0.1:2391 -o json")
+        {
+            client, clusters,
+        };
         command.SetAction(async (parsed, _) =>
         {
             using var etcd = client.Connect(parsed);

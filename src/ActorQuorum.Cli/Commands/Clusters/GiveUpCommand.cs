@@ -22,7 +22,6 @@ internal static class GiveUpCommand
         {
             Description = "Continue even if a member does not respond. That member's copies of the values are discarded when it returns.",
         };
-        var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "give-up",
             "Lists or discards keys whose values are corrupt on every member. Without arguments, the command only lists the keys. "
@@ -33,18 +32,14 @@ internal static class GiveUpCommand
         {
             keys, all, withoutAbsent,
         };
-        client.AddTo(command);
-        command.SetAction(async parsed =>
+        return command.WithClient(async (parsed, client) =>
         {
-            using var etcd = client.Connect(parsed);
             var request = new GiveUpRequest
             {
                 Keys = { parsed.GetValue(keys) ?? [] }, All = parsed.GetValue(all), WithoutAbsent = parsed.GetValue(withoutAbsent),
             };
-            await RunAsync(etcd, request, client.Timeout(parsed), client.Format(parsed));
-            return ExitCode.Ok;
+            await RunAsync(client.Etcd, request, client.Timeout, client.Format);
         });
-        return command;
     }
 
     /// <summary>

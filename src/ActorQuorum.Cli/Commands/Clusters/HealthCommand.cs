@@ -11,7 +11,6 @@ internal static class HealthCommand
 {
     public static Command Build()
     {
-        var client = new ClientOptions(OutputFormat.Simple);
         var live = new Option<bool>("--live") { Description = "Check only liveness, which does not require a quorum." };
         var ready = new Option<bool>("--ready")
         {
@@ -27,24 +26,21 @@ internal static class HealthCommand
         {
             live, ready,
         };
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
-            using var etcd = client.Connect(parsed);
             var isLive = parsed.GetValue(live);
             var needsWrites = !isLive && !parsed.GetValue(ready);
-            var results = await Task.WhenAll(etcd.Endpoints.Select(async endpoint =>
+            var results = await Task.WhenAll(client.Etcd.Endpoints.Select(async endpoint =>
             {
-                var health = await NodeHealthResult.CheckAsync(endpoint, isLive, client.Timeout(parsed));
+                var health = await NodeHealthResult.CheckAsync(endpoint, isLive, client.Timeout);
                 return new Result(
                     endpoint.Address, needsWrites ? health with { Failure = health.Failure ?? health.WriteRejection } : health);
             }));
-            Print(results, isLive ? "live" : "ready", client.Format(parsed));
+            Print(results, isLive ? "live" : "ready", client.Format);
 
             // Every failure exits with 1, because Docker reserves the other exit codes of a health check.
             return Array.TrueForAll(results, result => result.Health.Failure is null) ? ExitCode.Ok : ExitCode.Failed;
         });
-        return command;
     }
 
     private static void Print(Result[] results, string state, OutputFormat format)

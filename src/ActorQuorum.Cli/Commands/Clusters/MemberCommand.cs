@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
@@ -24,7 +25,7 @@ internal static class MemberCommand
         MembersCommand.Build("list", "aq member list"),
     };
 
-    private static DocumentedCommand BuildAdd()
+    private static Command BuildAdd()
     {
         var added = MemberSyntax.NewMembers();
         var learner = new Option<bool>("--learner") { Description = "Add the members as learners, which do not vote until promoted." };
@@ -47,7 +48,7 @@ internal static class MemberCommand
                     Name = members[0].Name, PeerURLs = { members[0].PeerURL }, ClientURL = members[0].ClientURL,
                     IsLearner = parsed.GetValue(learner), Others = { members[1..] },
                 };
-                var response = await etcd.MemberAddAsync(request);
+                var response = await etcd.ChangeMembersAsync((node, options) => node.Cluster.MemberAddAsync(request, options));
                 var names = members.Select(member => member.Name).ToHashSet();
                 return new(
                     response.Members, [.. response.Members.Where(member => names.Contains(member.Name))], "added to",
@@ -55,7 +56,7 @@ internal static class MemberCommand
             });
     }
 
-    private static DocumentedCommand BuildRemove()
+    private static Command BuildRemove()
     {
         var removed = MemberSyntax.ExistingMembers();
         return WithChangeAction(
@@ -72,12 +73,12 @@ internal static class MemberCommand
             {
                 var targets = await FindAsync(etcd, parsed.GetRequiredValue(removed));
                 var request = new MemberRemoveRequest { ID = targets[0].ID, Others = { targets.Skip(1).Select(member => member.ID) } };
-                var response = await etcd.MemberRemoveAsync(request);
+                var response = await etcd.ChangeMembersAsync((node, options) => node.Cluster.MemberRemoveAsync(request, options));
                 return new(response.Members, targets, "removed from", response.Header.ClusterId);
             });
     }
 
-    private static DocumentedCommand BuildPromote()
+    private static Command BuildPromote()
     {
         var promoted = MemberSyntax.ExistingMembers();
         return WithChangeAction(
@@ -86,12 +87,12 @@ internal static class MemberCommand
             {
                 var voters = await FindAsync(etcd, parsed.GetRequiredValue(promoted));
                 var request = new MemberPromoteRequest { ID = voters[0].ID, Others = { voters.Skip(1).Select(member => member.ID) } };
-                var response = await etcd.MemberPromoteAsync(request);
+                var response = await etcd.ChangeMembersAsync((node, options) => node.Cluster.MemberPromoteAsync(request, options));
                 return new(response.Members, voters, "promoted in", response.Header.ClusterId);
             });
     }
 
-    private static DocumentedCommand BuildUpdate()
+    private static Command BuildUpdate()
     {
         var moved = MemberSyntax.ExistingMember();
         var peer = MemberSyntax.Address("--peer", "The new peer address, to which other members connect.");
@@ -116,37 +117,31 @@ internal static class MemberCommand
                 ID = members[0].ID, ClientURL = parsed.GetValue(client) is { } url ? MemberSyntax.ToUrl(url) : "",
             };
             if (parsed.GetValue(peer) is { } address) request.PeerURLs.Add(MemberSyntax.ToUrl(address));
-            var response = await etcd.MemberUpdateAsync(request);
+            var response = await etcd.ChangeMembersAsync((node, options) => node.Cluster.MemberUpdateAsync(request, options));
             return new(response.Members, members, "updated in", response.Header.ClusterId);
         });
     }
 
     /// <summary>Finds the members to change. The read is linearizable because a node's local member list may be stale.</summary>
-    private static async Task<IReadOnlyList<Member>> FindAsync(Client.EtcdClient etcd, IReadOnlyList<string> words) =>
+    private static async Task<IReadOnlyList<Member>> FindAsync(EtcdClient etcd, IReadOnlyList<string> words) =>
         MemberSyntax.Find((await etcd.MembersAsync(isLinearizable: true)).Members, words);
 
-    private static DocumentedCommand WithChangeAction(
-        DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<ChangeResult>> change)
+    private static Command WithChangeAction(
+        Command command, Func<ParseResult, EtcdClient, Task<ChangeResult>> change)
     {
-        var client = new ClientOptions(OutputFormat.Simple);
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
-            using var etcd = client.Connect(parsed);
-            var result = await change(parsed, etcd);
-            if (client.Format(parsed) != OutputFormat.Simple)
+            var result = await change(parsed, client.Etcd);
+            if (client.Format != OutputFormat.Simple)
             {
-                MemberOutput.Print(result.Members, client.Format(parsed));
+                MemberOutput.Print(result.Members, client.Format);
             }
             else
             {
                 foreach (var member in result.AffectedMembers)
                     Console.WriteLine($"Member {Show.Id(member.ID)} {result.Verb} cluster {Show.Id(result.ClusterId)}");
             }
-
-            return ExitCode.Ok;
         });
-        return command;
     }
 
     private sealed record ChangeResult(IEnumerable<Member> Members, IEnumerable<Member> AffectedMembers, string Verb, ulong ClusterId);

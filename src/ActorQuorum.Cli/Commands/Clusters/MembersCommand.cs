@@ -12,20 +12,15 @@ internal static class MembersCommand
 
     public static Command Build(string name, string commandLine)
     {
-        var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             name,
             "Lists the cluster's members and their addresses.",
             commandLine,
             $"{commandLine} -o json",
             $"{commandLine} --endpoints 127.0.0.1:2392");
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (_, client) =>
         {
-            using var etcd = client.Connect(parsed);
-            MemberOutput.Print((await etcd.MembersAsync()).Members, client.Format(parsed));
-            return ExitCode.Ok;
-        });
-        return command;
+            MemberOutput.Print((await client.Etcd.MembersAsync()).Members, client.Format);
+        }, OutputFormat.Table);
     }
 }

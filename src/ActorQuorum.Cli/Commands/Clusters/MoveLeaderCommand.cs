@@ -17,34 +17,29 @@ internal static class MoveLeaderCommand
     public static Command Build()
     {
         var successor = MemberSyntax.ExistingMember();
-        var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "move-leader", "Transfers leadership to a member. The endpoints must include the current leader.", "aq member move-leader n2")
         {
             successor,
         };
-        client.AddTo(command);
-        command.SetAction(async parsed =>
+        return command.WithClient(async (parsed, client) =>
         {
-            using var etcd = client.Connect(parsed);
-            var members = (await etcd.MembersAsync(isLinearizable: true)).Members;
+            var members = (await client.Etcd.MembersAsync(isLinearizable: true)).Members;
             var target = MemberSyntax.Find(members, [parsed.GetRequiredValue(successor)])[0];
-            var leader = await FindLeaderAsync(etcd, members);
+            var leader = await FindLeaderAsync(client.Etcd, members);
             try
             {
                 await leader.CallAsync(
-                    (node, options) => node.Maintenance.MoveLeaderAsync(new() { TargetID = target.ID }, options), client.Timeout(parsed));
+                    (node, options) => node.Maintenance.MoveLeaderAsync(new() { TargetID = target.ID }, options), client.Timeout);
             }
             catch (CallFailedException e)
             {
                 throw new CommandFailedException($"{leader.Address}: {e.Message}. `aq status` shows the leader.", e);
             }
 
-            if (client.Format(parsed) == OutputFormat.Simple) Console.WriteLine($"Member {Show.Id(target.ID)} is the leader");
-            else MemberOutput.Print([target], client.Format(parsed));
-            return ExitCode.Ok;
+            if (client.Format == OutputFormat.Simple) Console.WriteLine($"Member {Show.Id(target.ID)} is the leader");
+            else MemberOutput.Print([target], client.Format);
         });
-        return command;
     }
 
     private static async Task<Endpoint> FindLeaderAsync(EtcdClient etcd, IEnumerable<Member> members)

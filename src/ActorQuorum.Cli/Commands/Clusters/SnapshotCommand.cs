@@ -28,10 +28,9 @@ internal static class SnapshotCommand
         return command;
     }
 
-    private static DocumentedCommand BuildSave()
+    private static Command BuildSave()
     {
         var file = new Argument<string>("FILE") { Description = "The file to create, or - for standard output. It must not exist." };
-        var client = new ClientOptions(OutputFormat.Simple);
         var stale = new Option<bool>("--stale")
         {
             Description = "If no quorum confirms that a member is up to date, save the newest data that a member has. The backup may "
@@ -51,8 +50,7 @@ internal static class SnapshotCommand
         {
             file, stale, offline,
         };
-        client.AddTo(command);
-        command.SetAction(async (parsed, stop) =>
+        return command.WithClient(async (parsed, client) =>
         {
             var path = parsed.GetRequiredValue(file);
             if (path != "-") NewFile.Check(path);
@@ -60,14 +58,13 @@ internal static class SnapshotCommand
             {
                 if (parsed.GetValue(offline))
                 {
-                    SaveOffline(client.LoadNode(parsed), path).Print(client.Format(parsed), path);
+                    SaveOffline(client.Options.LoadNode(parsed), path).Print(client.Format, path);
                     return ExitCode.Ok;
                 }
 
-                using var etcd = client.Connect(parsed);
-                var sources = new BackupSources(etcd.Session, client.Timeout(parsed), parsed.GetValue(stale), stop);
-                if (path == "-") await SnapshotDownload.PrintAsync(sources, stop);
-                else (await SnapshotDownload.SaveAsync(sources, path, stop)).Print(client.Format(parsed), path);
+                var sources = new BackupSources(client.Etcd.Session, client.Timeout, parsed.GetValue(stale), client.Stop);
+                if (path == "-") await SnapshotDownload.PrintAsync(sources, client.Stop);
+                else (await SnapshotDownload.SaveAsync(sources, path, client.Stop)).Print(client.Format, path);
                 return ExitCode.Ok;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -75,7 +72,6 @@ internal static class SnapshotCommand
                 throw new CommandFailedException(e.Message, e);
             }
         });
-        return command;
     }
 
     private static SnapshotSummary SaveOffline(NodeOptions options, string path)
@@ -90,7 +86,7 @@ internal static class SnapshotCommand
         return summary;
     }
 
-    private static DocumentedCommand BuildStatus()
+    private static Command BuildStatus()
     {
         var file = new Argument<string>("FILE") { Description = "An ActorQuorum or etcd snapshot file." };
         var skipHashCheck = SnapshotRestoreCommand.CreateSkipHashCheck();
@@ -98,7 +94,7 @@ internal static class SnapshotCommand
         var command = new DocumentedCommand(
             "status", "Verifies a snapshot and shows a summary of its contents.", "aq snapshot status backup.snap -o json")
         {
-            file, output.Option, skipHashCheck,
+            file, output, skipHashCheck,
         };
         command.SetAction(parsed => OfflineNode.Run(() =>
         {

@@ -79,11 +79,8 @@ internal sealed class SnapshotRestoreCommand
             "aq snapshot restore backup.snap -c config/n1.conf --all-members",
             "aq snapshot restore etcd.db --name a --data-dir data/a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380")
         {
-            _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck,
+            _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck, _intent, _configuration, _etcd,
         };
-        _intent.AddTo(command);
-        _configuration.AddTo(command);
-        _etcd.AddTo(command);
         command.SetAction(parsed => OfflineNode.Run(() => Restore(parsed)));
         return command;
     }

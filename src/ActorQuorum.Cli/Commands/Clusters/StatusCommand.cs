@@ -16,7 +16,6 @@ internal static class StatusCommand
 {
     public static Command Build()
     {
-        var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             "status",
             "Shows the role, log position, size and problems of each endpoint. The output includes the term, version, feature level and "
@@ -24,18 +23,15 @@ internal static class StatusCommand
             "aq status",
             "aq status -o json",
             "aq status --endpoints 127.0.0.1:2391,127.0.0.1:2392 --timeout 1s");
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (_, client) =>
         {
-            using var etcd = client.Connect(parsed);
-            var rows = await Task.WhenAll(etcd.Endpoints.Select(endpoint => GetRowAsync(etcd, endpoint)));
-            Print(rows, client.Format(parsed));
+            var rows = await Task.WhenAll(client.Etcd.Endpoints.Select(endpoint => GetRowAsync(client.Etcd, endpoint)));
+            Print(rows, client.Format);
             if (rows.All(row => row.Status is null) && rows.Any(row => EtcdErrors.NeedsLogin(row.Reason)))
                 throw new CommandFailedException(EtcdClient.NoUserAdvice);
             ThrowIfSeveralClusters(rows);
             return GetExitCode(rows);
-        });
-        return command;
+        }, OutputFormat.Table);
     }
 
     private static void ThrowIfSeveralClusters(Row[] rows)

@@ -23,7 +23,8 @@ internal static class ElectCommand
         {
             Description = "The value that other clients see while this process is the leader.", Arity = ArgumentArity.ZeroOrOne,
         };
-        var (session, namespaceOption, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var session = new SessionOptions();
+        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "elect",
             "Campaigns in a leader election among clients, or observes the election. With VALUE, the command prints its key and VALUE when "
@@ -31,30 +32,25 @@ internal static class ElectCommand
             "aq elect scheduler host7:9000",
             "aq elect scheduler")
         {
-            name, value,
+            name, value, session, namespaceOption,
         };
-        session.AddTo(command);
-        namespaceOption.AddTo(command);
-        client.AddTo(command);
-        command.SetAction(async (parsed, stop) =>
+        return command.WithClient(async (parsed, client) =>
         {
             var (keys, election) = (namespaceOption.GetValue(parsed), parsed.GetRequiredValue(name));
-            var output = new KeyOutput(client.Format(parsed), keys);
+            var output = new KeyOutput(client.Format, keys);
             if (parsed.GetValue(value) is not { } proposal)
             {
-                using var etcd = client.Connect(parsed);
-                await ObserveAsync(etcd, keys.ToStoredKey(election), output, stop);
+                await ObserveAsync(client.Etcd, keys.ToStoredKey(election), output, client.Stop);
                 return ExitCode.Ok;
             }
 
-            await using var candidate = session.Create(parsed, client, $"the election {election}", proposal);
+            await using var candidate = session.Create(parsed, client.Options, $"the election {election}", proposal);
             var key = await candidate.AcquireAsync(keys, election, Timeout.InfiniteTimeSpan);
             if (key is null) return ExitCode.Failed;
             output.Print(key, isCount: false, isValueOnly: false);
             await candidate.HoldAsync();
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static Task ObserveAsync(EtcdClient etcd, ByteString name, KeyOutput output, CancellationToken stop)

@@ -14,6 +14,8 @@ internal static class KeyCommands
 {
     public static Command BuildPut()
     {
+        var syntax = new PutSyntax();
+        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "put",
             "Sets the value of a key. The command prints OK when a majority of the nodes has written the change to disk.",
@@ -21,24 +23,23 @@ internal static class KeyCommands
             "aq put greeting hello --namespace shop",
             "aq put settings --file settings.json",
             "date | aq put today --file -",
-            "aq put --endpoints 127.0.0.1:2391 balance -- -5");
-        var (syntax, namespaceOption, client) = (new PutSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
-        syntax.AddTo(command);
-        namespaceOption.AddTo(command);
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+            "aq put --endpoints 127.0.0.1:2391 balance -- -5")
+        {
+            syntax, namespaceOption,
+        };
+        return command.WithClient(async (parsed, client) =>
         {
             var keys = namespaceOption.GetValue(parsed);
             var request = syntax.Read(parsed, keys);
-            using var etcd = client.Connect(parsed);
-            return new KeyOutput(client.Format(parsed), keys).Print(await etcd.PutAsync(request));
+            return new KeyOutput(client.Format, keys).Print(await client.Etcd.PutAsync(request));
         });
-        return command;
     }
 
     public static Command BuildGet()
     {
         var valueOnly = new Option<bool>("--print-value-only") { Description = "Print only the values (with the simple output format)." };
+        var syntax = new RangeSyntax();
+        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "get",
             "Reads a key or a range of keys. The command prints each key on one line and its value on the next. Reads are linearizable by "
@@ -49,50 +50,44 @@ internal static class KeyCommands
             "aq get user/ --prefix --sort-by modify --order descend --limit 10",
             "aq get \"\" --prefix --namespace shop",
             "aq get greeting --rev 7 -o json",
-            "aq get greeting --serializable --endpoints 127.0.0.1:2392");
-        var (syntax, namespaceOption, client) = (new RangeSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
-        syntax.AddTo(command);
-        command.Add(valueOnly);
-        namespaceOption.AddTo(command);
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+            "aq get greeting --serializable --endpoints 127.0.0.1:2392")
+        {
+            syntax, valueOnly, namespaceOption,
+        };
+        return command.WithClient(async (parsed, client) =>
         {
             var keys = namespaceOption.GetValue(parsed);
             var request = syntax.Read(parsed, keys);
-            using var etcd = client.Connect(parsed);
-            var response = await etcd.GetAsync(request);
-            return new KeyOutput(client.Format(parsed), keys).Print(response, request.CountOnly, parsed.GetValue(valueOnly));
+            var response = await client.Etcd.GetAsync(request);
+            return new KeyOutput(client.Format, keys).Print(response, request.CountOnly, parsed.GetValue(valueOnly));
         });
-        return command;
     }
 
     public static Command BuildDelete()
     {
+        var syntax = new DeleteSyntax();
+        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "del",
             "Deletes a key or a range of keys, and prints how many were deleted.",
             "aq del greeting",
             "aq del user/ --prefix --prev-kv",
-            "aq del \"\" --prefix --namespace shop");
-        var (syntax, namespaceOption, client) = (new DeleteSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
-        syntax.AddTo(command);
-        namespaceOption.AddTo(command);
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+            "aq del \"\" --prefix --namespace shop")
+        {
+            syntax, namespaceOption,
+        };
+        return command.WithClient(async (parsed, client) =>
         {
             var keys = namespaceOption.GetValue(parsed);
             var request = syntax.Read(parsed, keys);
-            using var etcd = client.Connect(parsed);
-            return new KeyOutput(client.Format(parsed), keys).Print(await etcd.DeleteAsync(request));
+            return new KeyOutput(client.Format, keys).Print(await client.Etcd.DeleteAsync(request));
         });
-        return command;
     }
 
     public static Command BuildCompact()
     {
         var revision = new Argument<long>("REVISION") { Description = "The oldest revision that remains readable." };
         var physical = new Option<bool>("--physical") { Description = "Accepted for compatibility with etcdctl, but has no effect." };
-        var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "compact",
             "Compacts the store by discarding the history before a revision. Current values are kept.",
@@ -102,13 +97,10 @@ internal static class KeyCommands
             revision, physical,
         };
         command.Aliases.Add("compaction");
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
-            using var etcd = client.Connect(parsed);
             var request = new CompactionRequest { Revision = parsed.GetRequiredValue(revision), Physical = parsed.GetValue(physical) };
-            return new KeyOutput(client.Format(parsed), Keyspace.Default).Print(await etcd.CompactAsync(request), request.Revision);
+            return new KeyOutput(client.Format, Keyspace.Default).Print(await client.Etcd.CompactAsync(request), request.Revision);
         });
-        return command;
     }
 }

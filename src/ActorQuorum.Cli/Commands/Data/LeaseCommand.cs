@@ -25,7 +25,7 @@ internal static class LeaseCommand
         BuildGrant(), BuildRevoke(), BuildKeepAlive(), BuildList(), BuildShow(),
     };
 
-    private static DocumentedCommand BuildGrant()
+    private static Command BuildGrant()
     {
         var time = LeaseSyntax.TimeToLive();
         var id = LeaseSyntax.Option("--id", "The ID of the new lease, in hexadecimal. By default, the node chooses one.");
@@ -44,7 +44,7 @@ internal static class LeaseCommand
             });
     }
 
-    private static DocumentedCommand BuildRevoke()
+    private static Command BuildRevoke()
     {
         var id = LeaseSyntax.Id();
         return WithAction(
@@ -57,11 +57,10 @@ internal static class LeaseCommand
             });
     }
 
-    private static DocumentedCommand BuildKeepAlive()
+    private static Command BuildKeepAlive()
     {
         var id = LeaseSyntax.Id();
         var once = new Option<bool>("--once") { Description = "Renew the lease once and exit." };
-        var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "keep-alive",
             "Keeps a lease alive until you stop the command or the lease expires.",
@@ -70,44 +69,38 @@ internal static class LeaseCommand
         {
             id, once,
         };
-        client.AddTo(command);
-        command.SetAction(async (parsed, cancellationToken) =>
+        return command.WithClient(async (parsed, client) =>
         {
             var lease = parsed.GetRequiredValue(id);
             while (true)
             {
                 // Create a client for each renewal, because a client's timeout starts at its construction.
-                using var etcd = client.Connect(parsed);
+                using var etcd = client.Options.Connect(parsed);
                 var renewed = await etcd.LeaseKeepAliveAsync(lease);
                 if (renewed.TTL <= 0)
                     throw new CommandFailedException($"lease {LeaseSyntax.FormatId(lease)} expired or revoked.");
                 new LeaseOutput(lease, renewed.TTL) { Plain = $"lease {LeaseSyntax.FormatId(lease)} keepalived with TTL({renewed.TTL})" }
-                    .Print(client.Format(parsed));
+                    .Print(client.Format);
                 if (parsed.GetValue(once)) return ExitCode.Ok;
 
                 // The cap keeps the delay within what a timer supports.
                 await Task.Delay(
-                    TimeSpan.FromSeconds(Math.Min((double)renewed.TTL / KeepAlivesPerTtl, int.MaxValue / 1000)), cancellationToken);
+                    TimeSpan.FromSeconds(Math.Min((double)renewed.TTL / KeepAlivesPerTtl, int.MaxValue / 1000)), client.Stop);
             }
         });
-        return command;
     }
 
-    private static DocumentedCommand BuildList()
+    private static Command BuildList()
     {
-        var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand("list", "Lists the IDs of all leases.", "aq lease list", "aq lease list -o json");
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (_, client) =>
         {
-            using var etcd = client.Connect(parsed);
-            var leases = await etcd.LeaseLeasesAsync();
-            return LeaseOutput.Print([.. leases.Leases.Select(lease => lease.ID)], client.Format(parsed));
+            var leases = await client.Etcd.LeaseLeasesAsync();
+            return LeaseOutput.Print([.. leases.Leases.Select(lease => lease.ID)], client.Format);
         });
-        return command;
     }
 
-    private static DocumentedCommand BuildShow()
+    private static Command BuildShow()
     {
         var id = LeaseSyntax.Id();
         var keys = new Option<bool>("--keys") { Description = "Also print the keys that are attached to the lease." };
@@ -133,15 +126,6 @@ internal static class LeaseCommand
         });
     }
 
-    private static DocumentedCommand WithAction(DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<LeaseOutput>> call)
-    {
-        var client = new ClientOptions(OutputFormat.Simple);
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
-        {
-            using var etcd = client.Connect(parsed);
-            return (await call(parsed, etcd)).Print(client.Format(parsed));
-        });
-        return command;
-    }
+    private static Command WithAction(Command command, Func<ParseResult, Client.EtcdClient, Task<LeaseOutput>> call) =>
+        command.WithClient(async (parsed, client) => (await call(parsed, client.Etcd)).Print(client.Format));
 }

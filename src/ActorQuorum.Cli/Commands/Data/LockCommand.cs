@@ -20,7 +20,8 @@ internal static class LockCommand
             Description = "The command to run while the lock is held. Put it after --.", Arity = ArgumentArity.ZeroOrMore,
         };
         var wait = new DurationOption("--wait", "How long to wait for the lock", Timeout.InfiniteTimeSpan);
-        var (session, namespaceOption, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var session = new SessionOptions();
+        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "lock",
             "Runs a command while holding a distributed lock. Without a command, aq prints the lock's key and holder, and holds the lock "
@@ -29,15 +30,12 @@ internal static class LockCommand
             "aq lock backup --wait 1s -- ./backup.sh",
             "aq lock backup")
         {
-            name, commandArgument, wait,
+            name, commandArgument, wait, session, namespaceOption,
         };
-        session.AddTo(command);
-        namespaceOption.AddTo(command);
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
             var (keys, lockName) = (namespaceOption.GetValue(parsed), parsed.GetRequiredValue(name));
-            await using var lockSession = session.Create(parsed, client, $"the lock {lockName}");
+            await using var lockSession = session.Create(parsed, client.Options, $"the lock {lockName}");
             var key = await lockSession.AcquireAsync(keys, lockName, wait.GetValue(parsed));
             if (key is null) return ExitCode.Failed;
             if (parsed.GetValue(commandArgument) is { Length: > 0 } run)
@@ -49,10 +47,9 @@ internal static class LockCommand
                 });
             }
 
-            new KeyOutput(client.Format(parsed), keys).Print(key, isCount: false, isValueOnly: false);
+            new KeyOutput(client.Format, keys).Print(key, isCount: false, isValueOnly: false);
             await lockSession.HoldAsync();
             return ExitCode.Ok;
         });
-        return command;
     }
 }

@@ -21,7 +21,7 @@ internal static class TxnCommand
         {
             Description = "Prompt for each part, even if standard input is not a terminal.",
         };
-        var (namespaceOption, client) = (new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "txn",
             "Runs an atomic transaction, such as a compare-and-swap. The transaction executes its success requests if all comparisons are "
@@ -39,22 +39,15 @@ internal static class TxnCommand
                 "  failure requests   put, get or del, executed otherwise",
                 "Quote text that contains spaces. Double quotes allow the escapes \\n \\t \\r \\\" \\\\ \\xNN and \\uNNNN.",
                 "Single quotes allow no escapes.",
-            ],
+            ], file, interactive, namespaceOption,
         };
-        command.Add(file);
-        command.Add(interactive);
-        namespaceOption.AddTo(command);
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
             var keys = namespaceOption.GetValue(parsed);
             var txn = Read(parsed.GetValue(file), parsed.GetValue(interactive), keys);
 
-            // Connect after reading, so that time spent typing does not count against the timeout.
-            using var etcd = client.Connect(parsed);
-            return new KeyOutput(client.Format(parsed), keys).Print(await etcd.TxnAsync(txn, HasWrites(txn)));
+            return new KeyOutput(client.Format, keys).Print(await client.Etcd.TxnAsync(txn, HasWrites(txn)));
         });
-        return command;
     }
 
     private static TxnRequest Read(string? path, bool isInteractive, Keyspace keys)

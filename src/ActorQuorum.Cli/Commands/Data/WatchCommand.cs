@@ -18,6 +18,8 @@ internal static class WatchCommand
             Description = "The first revision to print [default: the next one].", HelpName = "REVISION",
         };
         var previous = new Option<bool>("--prev-kv") { Description = "Also print the previous value." };
+        var span = new KeyRangeSyntax();
+        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "watch",
             "Prints each change to a key or a range of keys until you press Ctrl-C. If a node stops, the watch resumes on another node "
@@ -25,14 +27,11 @@ internal static class WatchCommand
             "aq watch greeting",
             "aq watch user/ --prefix --prev-kv",
             "aq watch \"\" --prefix --rev 1 -o json",
-            "aq watch \"\" --prefix --namespace shop -o table");
-        var (span, namespaceOption, client) = (new KeyRangeSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
-        span.AddTo(command);
-        command.Add(revision);
-        command.Add(previous);
-        namespaceOption.AddTo(command);
-        client.AddTo(command);
-        command.SetAction(async (parsed, cancellationToken) =>
+            "aq watch \"\" --prefix --namespace shop -o table")
+        {
+            span, revision, previous, namespaceOption,
+        };
+        return command.WithClient(async (parsed, client) =>
         {
             var keys = namespaceOption.GetValue(parsed);
             var (first, end) = span.Read(parsed, keys);
@@ -41,9 +40,8 @@ internal static class WatchCommand
                 Key = first, RangeEnd = end, StartRevision = parsed.GetValue(revision), PrevKv = parsed.GetValue(previous),
             };
             if (request.StartRevision < 0) throw CommandFailedException.Usage("--rev is negative: the first revision is 1.");
-            using var session = new WatchSession(() => client.Connect(parsed), client.Timeout(parsed));
-            return await session.RunAsync(request, new WatchOutput(client.Format(parsed), keys).Print, cancellationToken);
+            var session = new WatchSession(client.Etcd, client.Timeout);
+            return await session.RunAsync(request, new WatchOutput(client.Format, keys).Print, client.Stop);
         });
-        return command;
     }
 }

@@ -54,11 +54,8 @@ internal static class JournalBackupCommands
             [
                 "If you restore all clusters in one command, their endpoints are taken from the configuration files. Otherwise the "
                 + "endpoints recorded in the backup are used; to change them, pass the same --cluster options on every machine.",
-            ],
+            ], folder, nodes, clusters.Clusters, intent,
         };
-        foreach (var argument in (Argument[])[folder, nodes]) command.Add(argument);
-        command.Add(clusters.Clusters);
-        intent.AddTo(command);
         command.SetAction((parsed, _) => RestoreAsync(
             parsed.GetRequiredValue(folder), parsed.GetRequiredValue(nodes), clusters.GetValue(parsed).Endpoints, intent,
             intent.GetValue(parsed)));
@@ -239,8 +236,7 @@ internal static class JournalBackupCommands
         if (text.Split('=', 2) is not [var target, { Length: > 0 } file] || target.Split('/', 2) is not [var cluster, .. var node])
             throw UsageError($"'{text}' is not CLUSTER=FILE, such as second=second.conf");
         var configuration = new ConfigurationOptions();
-        var loader = new System.CommandLine.Command("node");
-        configuration.AddTo(loader);
+        var loader = new System.CommandLine.Command("node") { configuration };
         try
         {
             return (cluster, configuration.Load(loader.Parse([$"--config={file}", .. node.Select(name => $"--name={name}")])));

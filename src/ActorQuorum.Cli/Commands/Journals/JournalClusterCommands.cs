@@ -59,11 +59,8 @@ internal static class JournalClusterCommands
             Details =
             [
                 "No stored event is moved. Afterwards, queries return offsets as text, with one position for each cluster.",
-            ],
+            ], name, endpoints, relieves,
         };
-        command.Add(name);
-        command.Add(endpoints);
-        command.Add(relieves);
         var options = new JournalOptions(OutputFormat.Table)
         {
             WarnsIfEmpty = true,

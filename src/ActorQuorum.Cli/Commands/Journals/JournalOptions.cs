@@ -74,8 +74,8 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
     {
         command.Add(_prefix);
         if (HasSnapshots) command.Add(_snapshotPrefix);
-        _clusters.AddTo(command);
-        _client.AddTo(command);
+        command.Add(_clusters);
+        command.Add(_client);
         command.SetAction(async (parsed, _) =>
         {
             var keys = GetKeys(parsed, _prefix) ?? new(PersistenceKeys.DefaultPrefix);

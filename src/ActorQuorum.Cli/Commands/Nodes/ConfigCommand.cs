@@ -24,11 +24,10 @@ internal static class ConfigCommand
             "Validates a node's configuration, and prints each setting with its source. Passwords are hidden. The command rejects the same "
             + "settings as `aq run`, but does not open a port or the data directory.",
             "aq config check -c config/n1.conf",
-            "aq config check -c appsettings.json --changed");
-        configuration.AddTo(check);
-        check.Add(changed);
-        check.Add(strict);
-        check.Add(output.Option);
+            "aq config check -c appsettings.json --changed")
+        {
+            configuration, changed, strict, output,
+        };
         check.SetAction(async (parsed, _) =>
         {
             var options = configuration.Load(parsed);

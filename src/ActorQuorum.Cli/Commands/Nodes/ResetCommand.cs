@@ -20,8 +20,10 @@ internal static class ResetCommand
             + "`aq solo`. It loses its log, term, vote and keys, but keeps its name, and can vote again when the cluster has readmitted "
             + "it.",
             "aq reset -c config/n1.conf",
-            "aq reset -c config/cluster.conf -n n2 --yes");
-        node.AddTo(command);
+            "aq reset -c config/cluster.conf -n n2 --yes")
+        {
+            node,
+        };
         command.SetAction((parsed, _) =>
         {
             var options = node.LoadOptions(parsed);

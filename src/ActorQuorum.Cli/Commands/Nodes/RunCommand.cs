@@ -51,9 +51,10 @@ internal static class RunCommand
             "aq run -c config/n1.conf",
             "aq run -c config/cluster.conf -n n2 -d",
             "aq run -c n4.conf --join 127.0.0.1:2391",
-            "aq run -c appsettings.json --set election.timeout=1s");
-        configuration.AddTo(command);
-        foreach (var option in (Option[])[runtime, join, debug, isChildProcess]) command.Add(option);
+            "aq run -c appsettings.json --set election.timeout=1s")
+        {
+            configuration, runtime, join, debug, isChildProcess,
+        };
         command.SetAction((parsed, _) =>
         {
             var isChild = parsed.GetValue(isChildProcess);

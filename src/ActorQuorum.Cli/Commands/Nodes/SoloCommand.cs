@@ -65,8 +65,8 @@ internal sealed class SoloCommand
 
     private DocumentedCommand Attach(DocumentedCommand command, Func<ParseResult, ClusterIntent> getIntent)
     {
-        _node.AddTo(command);
-        _discardOptions.AddTo(command);
+        command.Add(_node);
+        command.Add(_discardOptions);
         command.SetAction((parsed, _) =>
         {
             var options = _node.LoadOptions(parsed);

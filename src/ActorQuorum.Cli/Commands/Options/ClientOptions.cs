@@ -1,5 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
@@ -7,7 +8,7 @@ using ActorQuorum.Configuration;
 namespace ActorQuorum.Cli.Commands.Options;
 
 /// <summary>The common options of commands that talk to a running cluster.</summary>
-internal sealed class ClientOptions(OutputFormat defaultFormat)
+internal sealed class ClientOptions(OutputFormat defaultFormat) : IOptionGroup
 {
     private readonly EndpointOptions _endpoints = new("The nodes' client addresses, in the order to try");
 
@@ -25,13 +26,7 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
     // Shared by all clients of a command, so that the password is prompted for only once.
     private Login? _login;
 
-    public void AddTo(Command command)
-    {
-        command.Add(_output.Option);
-        _endpoints.AddTo(command);
-        command.Add(_timeout);
-        command.Add(_user);
-    }
+    public IEnumerable<Symbol> Symbols => [_output, .. _endpoints.Symbols, _timeout, _user];
 
     public static Option<string?> UserOption()
     {

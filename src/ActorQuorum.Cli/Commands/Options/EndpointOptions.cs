@@ -13,7 +13,7 @@ namespace ActorQuorum.Cli.Commands.Options;
 /// in environment variables, and the default addresses.
 /// </summary>
 /// <param name="description">The start of the help text for <c>--endpoints</c>.</param>
-internal sealed class EndpointOptions(string description)
+internal sealed class EndpointOptions(string description) : IOptionGroup
 {
     private readonly Option<string[]> _endpoints = new("--endpoints")
     {
@@ -26,12 +26,7 @@ internal sealed class EndpointOptions(string description)
     private readonly TlsOptions _tls = new();
     private readonly ConfigurationOptions _configuration = new();
 
-    public void AddTo(Command command)
-    {
-        command.Add(_endpoints);
-        _tls.AddTo(command);
-        _configuration.AddTo(command);
-    }
+    public IEnumerable<Symbol> Symbols => [_endpoints, .. _tls.Symbols, .. _configuration.Symbols];
 
     public string[] GetEndpoints(ParseResult parsed) => Find(parsed).Endpoints;
 

@@ -7,16 +7,15 @@ namespace ActorQuorum.Cli.Commands.Options;
 /// The <c>--namespace</c> option of the commands that take keys. It selects the <see cref="Keyspace"/>, which maps the typed keys to stored
 /// keys.
 /// </summary>
-internal sealed class NamespaceOption
+internal sealed class NamespaceOption : Option<Keyspace?>
 {
-    private readonly Option<Keyspace?> _option = new("--namespace")
+    public NamespaceOption()
+        : base("--namespace")
     {
-        Description = $"The namespace of the keys [default: {Keyspace.DefaultName}, in which keys are stored unchanged].",
-        HelpName = "NAME",
-        CustomParser = Keyspace.Parse,
-    };
+        Description = $"The namespace of the keys [default: {Keyspace.DefaultName}, in which keys are stored unchanged].";
+        HelpName = "NAME";
+        CustomParser = Keyspace.Parse;
+    }
 
-    public void AddTo(Command command) => command.Add(_option);
-
-    public Keyspace GetValue(ParseResult parsed) => parsed.GetValue(_option) ?? Keyspace.Default;
+    public Keyspace GetValue(ParseResult parsed) => parsed.GetValue(this) ?? Keyspace.Default;
 }

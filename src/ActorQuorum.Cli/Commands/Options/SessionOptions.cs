@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Locks;
 
 namespace ActorQuorum.Cli.Commands.Options;
@@ -7,13 +8,13 @@ namespace ActorQuorum.Cli.Commands.Options;
 /// The <c>--ttl</c> option of <c>aq lock</c> and <c>aq elect</c>, and the factory for the lease-backed session with which they hold a lock
 /// or leadership.
 /// </summary>
-internal sealed class SessionOptions
+internal sealed class SessionOptions : IOptionGroup
 {
     private readonly DurationOption _timeToLive = new(
         "--ttl", "The TTL of the lease, which is how long other clients must wait if this process dies",
         TimeSpan.FromSeconds(10), min: TimeSpan.FromSeconds(2));
 
-    public void AddTo(Command command) => command.Add(_timeToLive);
+    public IEnumerable<Symbol> Symbols => [_timeToLive];
 
     /// <summary>
     /// Creates the session. <paramref name="subject"/> names the lock or election in messages. <paramref name="value"/> is stored in the

@@ -6,7 +6,7 @@ using ActorQuorum.Client.Transport;
 namespace ActorQuorum.Cli.Commands.Options;
 
 /// <summary>The options for TLS, with the names that <c>etcdctl</c> uses.</summary>
-internal sealed class TlsOptions
+internal sealed class TlsOptions : IOptionGroup
 {
     private readonly Option<string?> _authority = File(
         "--cacert",
@@ -18,12 +18,7 @@ internal sealed class TlsOptions
 
     private readonly Option<string?> _key = File("--key", $"The private key of --cert [default: ${TlsClient.KeyVariable}].");
 
-    public void AddTo(Command command)
-    {
-        command.Add(_authority);
-        command.Add(_certificate);
-        command.Add(_key);
-    }
+    public IEnumerable<Symbol> Symbols => [_authority, _certificate, _key];
 
     /// <summary>Reads the files. Returns null if there are none.</summary>
     /// <exception cref="CommandFailedException">A file cannot be used.</exception>

@@ -56,9 +56,8 @@ internal static class BenchCommand
             "aq bench put --endpoints 127.0.0.1:2379     # any etcd-compatible server",
             $"aq del \"\" --prefix --namespace {BenchNamespace}       # deletes the keys of the benchmark")
         {
-            Kind, Clients, Connections, Duration, Warmup, ValueBytes, Keys, Reads, Serializable, Output.Option, User,
+            Kind, Clients, Connections, Duration, Warmup, ValueBytes, Keys, Reads, Serializable, Output, User, Endpoints,
         };
-        Endpoints.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
             var plan = CreatePlan(parsed);

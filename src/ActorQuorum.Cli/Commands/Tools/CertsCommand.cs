@@ -49,9 +49,8 @@ internal static class CertsCommand
             "aq certs n1=10.0.0.1,n1.example.org n2=10.0.0.2 n3=10.0.0.3",
             "aq certs --user alice              # an additional user")
         {
-            nodes, users, directory, days,
+            nodes, users, directory, days, configuration,
         };
-        configuration.AddTo(command);
         command.SetAction(parsed =>
         {
             var lifetime = TimeSpan.FromDays(NumberRange.Check("--days", parsed.GetValue(days), 1, 3650));

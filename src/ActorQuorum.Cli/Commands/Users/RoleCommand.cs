@@ -1,5 +1,4 @@
 using System.CommandLine;
-using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
@@ -28,61 +27,56 @@ internal static class RoleCommand
 
     public static Argument<string> Name() => new("ROLE") { Description = "The name of the role." };
 
-    private static DocumentedCommand BuildAdd()
+    private static Command BuildAdd()
     {
         var role = Name();
         var command = new DocumentedCommand("add", "Adds a role without permissions.", "aq role add shop") { role };
-        return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
+        return command.WithClient((parsed, client) =>
         {
             var name = parsed.GetRequiredValue(role);
-            using var client = etcd();
-            await client.CallAsync((node, options) => node.Auth.RoleAddAsync(new() { Name = name }, options), isWrite: true);
-            return $"Role {name} created";
+            return client.ChangeAuthAsync((auth, options) => auth.RoleAddAsync(new() { Name = name }, options), $"Role {name} created");
         });
     }
 
-    private static DocumentedCommand BuildDelete()
+    private static Command BuildDelete()
     {
         var role = Name();
         var command = new DocumentedCommand("delete", "Deletes a role, and removes it from all users.", "aq role delete shop") { role };
-        return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
+        return command.WithClient((parsed, client) =>
         {
             var name = parsed.GetRequiredValue(role);
-            using var client = etcd();
-            await client.CallAsync((node, options) => node.Auth.RoleDeleteAsync(new() { Role = name }, options), isWrite: true);
-            return $"Role {name} deleted";
+            return client.ChangeAuthAsync((auth, options) => auth.RoleDeleteAsync(new() { Role = name }, options), $"Role {name} deleted");
         });
     }
 
-    private static DocumentedCommand BuildList() => AuthCommand.WithListAction(
-        new("list", "Lists the roles.", "aq role list", "aq role list -o json"),
-        "role",
-        async etcd => (await etcd.CallAsync((node, options) => node.Auth.RoleListAsync(new(), options), isWrite: false)).Roles);
+    private static Command BuildList() =>
+        new DocumentedCommand("list", "Lists the roles.", "aq role list", "aq role list -o json").WithClient(async (_, client) =>
+        {
+            var response = await client.ReadAuthAsync((auth, options) => auth.RoleListAsync(new(), options));
+            AuthOutput.PrintNames("role", response.Roles, client.Format);
+        });
 
-    private static DocumentedCommand BuildShow()
+    private static Command BuildShow()
     {
         var role = Name();
-        var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand("show", "Shows the permissions of a role.", "aq role show shop", "aq role show shop -o table")
         {
             role,
         };
         command.Aliases.Add("get");
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
             var name = parsed.GetRequiredValue(role);
-            using var etcd = client.Connect(parsed);
-            var response = await etcd.CallAsync((node, options) => node.Auth.RoleGetAsync(new() { Role = name }, options), isWrite: false);
-            AuthOutput.PrintRole(name, response.Perm, client.Format(parsed));
-            return ExitCode.Ok;
+            var response = await client.ReadAuthAsync((auth, options) => auth.RoleGetAsync(new() { Role = name }, options));
+            AuthOutput.PrintRole(name, response.Perm, client.Format);
         });
-        return command;
     }
 
-    private static DocumentedCommand BuildGrant()
+    private static Command BuildGrant()
     {
-        var (role, keys, namespaceOption) = (Name(), new KeyRangeSyntax(), new NamespaceOption());
+        var role = Name();
+        var keys = new KeyRangeSyntax();
+        var namespaceOption = new NamespaceOption();
         var access = new Argument<string>("ACCESS") { Description = $"{Read} (includes watch), {Write} (includes delete) or {ReadWrite}." };
         access.AcceptOnlyFromAmong(Read, Write, ReadWrite);
         var command = new DocumentedCommand(
@@ -92,46 +86,40 @@ internal static class RoleCommand
             "aq role grant shop read settings",
             "aq role grant shop readwrite \"\" --prefix --namespace shop")
         {
-            role, access,
+            role, access, keys, namespaceOption,
         };
         command.Aliases.Add("grant-permission");
-        keys.AddTo(command);
-        namespaceOption.AddTo(command);
-        return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
+        return command.WithClient((parsed, client) =>
         {
             var name = parsed.GetRequiredValue(role);
             var (first, end) = keys.Read(parsed, namespaceOption.GetValue(parsed));
             var permission = new Permission { PermType = ParseAccess(parsed.GetRequiredValue(access)), Key = first, RangeEnd = end };
-            using var client = etcd();
-            await client.CallAsync(
-                (node, options) => node.Auth.RoleGrantPermissionAsync(new() { Name = name, Perm = permission }, options), isWrite: true);
-            return $"Role {name} updated";
+            return client.ChangeAuthAsync((auth, options) => auth.RoleGrantPermissionAsync(
+                new() { Name = name, Perm = permission }, options), $"Role {name} updated");
         });
     }
 
-    private static DocumentedCommand BuildRevoke()
+    private static Command BuildRevoke()
     {
-        var (role, keys, namespaceOption) = (Name(), new KeyRangeSyntax(), new NamespaceOption());
+        var role = Name();
+        var keys = new KeyRangeSyntax();
+        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "revoke",
             "Revokes a permission from a role. The range must be the same as in `aq role grant`.",
             "aq role revoke shop shop/ --prefix",
             "aq role revoke shop settings")
         {
-            role,
+            role, keys, namespaceOption,
         };
         command.Aliases.Add("revoke-permission");
-        keys.AddTo(command);
-        namespaceOption.AddTo(command);
-        return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
+        return command.WithClient((parsed, client) =>
         {
             var name = parsed.GetRequiredValue(role);
             var (first, end) = keys.Read(parsed, namespaceOption.GetValue(parsed));
-            using var client = etcd();
-            await client.CallAsync(
-                (node, options) => node.Auth.RoleRevokePermissionAsync(new() { Role = name, Key = first, RangeEnd = end }, options),
-                isWrite: true);
-            return $"Permission of {(end.IsEmpty ? "key" : "range")} {AuthOutput.FormatRange(first, end)} is revoked from role {name}";
+            return client.ChangeAuthAsync((auth, options) => auth.RoleRevokePermissionAsync(new() { Role = name, Key = first,
+                RangeEnd = end }, options),
+                $"Permission of {(end.IsEmpty ? "key" : "range")} {AuthOutput.FormatRange(first, end)} is revoked from role {name}");
         });
     }
 
