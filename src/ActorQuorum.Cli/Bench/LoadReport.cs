@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using Spectre.Console;
@@ -85,42 +85,35 @@ internal static class LoadReport
         Console.WriteLine($"connections: {result.OpenConnections}");
     }
 
-    private static void PrintJson(LoadResult result) => JsonOutput.Print(json => json.WriteObject(() =>
+    private static void PrintJson(LoadResult result)
     {
         var plan = result.Plan;
-        json.WriteString("kind", plan.Kind);
-        json.WriteStrings("endpoints", plan.Endpoints);
-        json.WriteNumber("clients", plan.Clients);
-        json.WriteNumber("connections", result.OpenConnections);
-        json.WriteNumber("value_bytes", plan.ValueBytes);
-        json.WriteNumber("keys", plan.Keys);
-        json.WriteBoolean("serializable", plan.IsSerializable);
-        json.WriteNumber("seconds", Math.Round(result.Elapsed.TotalSeconds, 3));
-        json.WriteNumber("errors", result.Counts.Errors);
-        json.WriteNumber("not_found", result.Counts.NotFound);
-        json.WriteNumber("unanswered", result.Counts.PendingAtEnd);
-        foreach (var (name, latencies) in Rows(result))
+        var json = new JsonObject
         {
-            json.WritePropertyName(name);
-            json.WriteObject(() => WriteLatencies(json, latencies, Rate(latencies, result)));
-        }
+            ["kind"] = plan.Kind,
+            ["endpoints"] = plan.Endpoints.ToJson(),
+            ["clients"] = plan.Clients,
+            ["connections"] = result.OpenConnections,
+            ["value_bytes"] = plan.ValueBytes,
+            ["keys"] = plan.Keys,
+            ["serializable"] = plan.IsSerializable,
+            ["seconds"] = Math.Round(result.Elapsed.TotalSeconds, 3),
+            ["errors"] = result.Counts.Errors,
+            ["not_found"] = result.Counts.NotFound,
+            ["unanswered"] = result.Counts.PendingAtEnd,
+        };
+        foreach (var (name, latencies) in Rows(result)) json[name] = ToJson(latencies, Rate(latencies, result));
+        json["reasons"] = result.Counts.Reasons.ToJson(reason => new JsonObject { ["reason"] = reason.Key, ["count"] = reason.Value });
+        JsonOutput.Print(json);
+    }
 
-        json.WritePropertyName("reasons");
-        json.WriteObjects(result.Counts.Reasons, reason =>
-        {
-            json.WriteString("reason", reason.Key);
-            json.WriteNumber("count", reason.Value);
-        });
-    }));
-
-    private static void WriteLatencies(Utf8JsonWriter json, LatencyHistogram latencies, double rate)
+    private static JsonObject ToJson(LatencyHistogram latencies, double rate)
     {
-        json.WriteNumber("requests", latencies.Count);
-        json.WriteNumber("per_second", Math.Round(rate, 1));
-        foreach (var (name, fraction) in Percentiles)
-            json.WriteNumber(name.Replace('.', '_') + "_ms", latencies.Percentile(fraction) / 1e3);
-        json.WriteNumber("max_ms", latencies.MaxMicroseconds / 1e3);
-        json.WriteNumber("mean_ms", Math.Round(latencies.MeanMicroseconds / 1e3, 3));
+        var json = new JsonObject { ["requests"] = latencies.Count, ["per_second"] = Math.Round(rate, 1) };
+        foreach (var (name, fraction) in Percentiles) json[name.Replace('.', '_') + "_ms"] = latencies.Percentile(fraction) / 1e3;
+        json["max_ms"] = latencies.MaxMicroseconds / 1e3;
+        json["mean_ms"] = Math.Round(latencies.MeanMicroseconds / 1e3, 3);
+        return json;
     }
 
     private static double Rate(LatencyHistogram latencies, LoadResult result) =>

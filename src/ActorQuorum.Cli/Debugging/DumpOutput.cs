@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Server.Debug.Wire;
@@ -14,7 +14,7 @@ internal static class DumpOutput
     {
         switch (format)
         {
-            case OutputFormat.Json: PrintJson(dumps); break;
+            case OutputFormat.Json: JsonOutput.Print(dumps, ToJson); break;
             case OutputFormat.Table: PrintTables(dumps); break;
             default: PrintLines(dumps); break;
         }
@@ -103,62 +103,56 @@ internal static class DumpOutput
 
     private static string Hyphenate(string name) => name.Replace(' ', '-');
 
-    private static void PrintJson(MemberDump[] dumps) => JsonOutput.Print(json => json.WriteObjects(dumps, dump =>
+    private static JsonObject ToJson(MemberDump member)
     {
-        json.WriteString("name", dump.Name);
-        json.WriteString("endpoint", dump.Address);
-        if (dump.Dump is { } response) WriteNode(json, response);
-        else json.WriteString("error", dump.Reason);
-    }));
-
-    private static void WriteNode(Utf8JsonWriter json, DumpResponse dump)
-    {
-        json.WriteString("id", Show.Id(dump.Header.MemberId));
-        json.WriteString("cluster", Show.Id(dump.Header.ClusterId));
-        json.WriteString("role", dump.Role);
-        json.WriteNumber("term", dump.Term);
-        json.WriteString("vote", dump.VoteName);
-        json.WriteString("leader", dump.LeaderName);
-        json.WriteBoolean("may_vote", dump.Proven);
-        json.WritePropertyName("log");
-        json.WriteObject(() =>
+        if (member.Dump is not { } dump) return new() { ["name"] = member.Name, ["endpoint"] = member.Address, ["error"] = member.Reason };
+        return new()
         {
-            json.WriteNumber("first", dump.FirstIndex);
-            json.WriteNumber("last", dump.LastIndex);
-            json.WriteNumber("last_term", dump.LastTerm);
-            json.WriteNumber("durable", dump.DurableIndex);
-            json.WriteNumber("commit", dump.CommitIndex);
-            json.WriteNumber("applied", dump.AppliedIndex);
-            json.WriteNumber("size_bytes", dump.LogSizeBytes);
-        });
-        json.WriteNumber("revision", dump.Header.Revision);
-        json.WritePropertyName("followers");
-        json.WriteObjects(dump.Followers, follower => WriteFollower(json, follower));
-        json.WritePropertyName("peers");
-        json.WriteObjects(dump.Peers, peer =>
-        {
-            json.WriteString("name", peer.Name);
-            json.WriteBoolean("connected", peer.Connected);
-            json.WriteNumber("queued_messages", peer.QueuedMessages);
-            json.WriteNumber("queued_bytes", peer.QueuedBytes);
-        });
-        json.WritePropertyName("queues");
-        json.WriteObjects(dump.Queues, queue =>
-        {
-            json.WriteString("name", queue.Name);
-            json.WriteNumber("length", queue.Length);
-            if (queue.Limit > 0) json.WriteNumber("limit", queue.Limit);
-        });
+            ["name"] = member.Name,
+            ["endpoint"] = member.Address,
+            ["id"] = Show.Id(dump.Header.MemberId),
+            ["cluster"] = Show.Id(dump.Header.ClusterId),
+            ["role"] = dump.Role,
+            ["term"] = dump.Term,
+            ["vote"] = dump.VoteName,
+            ["leader"] = dump.LeaderName,
+            ["may_vote"] = dump.Proven,
+            ["log"] = new JsonObject
+            {
+                ["first"] = dump.FirstIndex,
+                ["last"] = dump.LastIndex,
+                ["last_term"] = dump.LastTerm,
+                ["durable"] = dump.DurableIndex,
+                ["commit"] = dump.CommitIndex,
+                ["applied"] = dump.AppliedIndex,
+                ["size_bytes"] = dump.LogSizeBytes,
+            },
+            ["revision"] = dump.Header.Revision,
+            ["followers"] = dump.Followers.ToJson(ToJson),
+            ["peers"] = dump.Peers.ToJson(peer => new JsonObject
+            {
+                ["name"] = peer.Name,
+                ["connected"] = peer.Connected,
+                ["queued_messages"] = peer.QueuedMessages,
+                ["queued_bytes"] = peer.QueuedBytes,
+            }),
+            ["queues"] = dump.Queues.ToJson(queue =>
+            {
+                var json = new JsonObject { ["name"] = queue.Name, ["length"] = queue.Length };
+                if (queue.Limit > 0) json["limit"] = queue.Limit;
+                return json;
+            }),
+        };
     }
 
-    private static void WriteFollower(Utf8JsonWriter json, Follower follower)
+    private static JsonObject ToJson(Follower follower) => new()
     {
-        json.WriteString("name", follower.Name);
-        json.WriteNumber("match", follower.MatchIndex);
-        json.WriteNumber("next", follower.NextIndex);
-        json.WriteBoolean("probing", follower.Probing);
-        json.WriteBoolean("may_vote", follower.Proven);
-        json.WriteNumber("under_way", follower.UnderWay);
-        json.WriteNumber("since_heard_ms", follower.SinceHeardMs);
-    }
+        ["name"] = follower.Name,
+        ["match"] = follower.MatchIndex,
+        ["next"] = follower.NextIndex,
+        ["probing"] = follower.Probing,
+        ["may_vote"] = follower.Proven,
+        ["under_way"] = follower.UnderWay,
+        ["since_heard_ms"] = follower.SinceHeardMs,
+    };
 }

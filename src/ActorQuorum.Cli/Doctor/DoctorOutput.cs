@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 
@@ -12,7 +13,7 @@ internal static class DoctorOutput
     {
         if (format == OutputFormat.Json)
         {
-            PrintJson(checks);
+            JsonOutput.Print(checks, ToJson);
             return;
         }
 
@@ -40,18 +41,14 @@ internal static class DoctorOutput
         return $"{facts}{(facts.Length > 0 ? "; " : "")}not checked: {string.Join(", ", check.Unchecked)}";
     }
 
-    private static void PrintJson(IReadOnlyList<Check> checks) => JsonOutput.Print(json => json.WriteObjects(checks, check =>
+    private static JsonObject ToJson(Check check)
     {
-        json.WriteString("check", check.Name);
-        if (check.Cluster is { } cluster) json.WriteString("cluster", cluster);
-        json.WriteString("result", check.Result);
-        json.WriteStrings("facts", check.Facts);
-        json.WriteStrings("not_checked", check.Unchecked);
-        json.WritePropertyName("findings");
-        json.WriteObjects(check.Findings, finding =>
-        {
-            json.WriteString("problem", finding.Problem);
-            json.WriteString("advice", finding.Advice);
-        });
-    }));
+        var json = new JsonObject { ["check"] = check.Name };
+        if (check.Cluster is { } cluster) json["cluster"] = cluster;
+        json["result"] = check.Result;
+        json["facts"] = check.Facts.ToJson();
+        json["not_checked"] = check.Unchecked.ToJson();
+        json["findings"] = check.Findings.ToJson(finding => new JsonObject { ["problem"] = finding.Problem, ["advice"] = finding.Advice });
+        return json;
+    }
 }

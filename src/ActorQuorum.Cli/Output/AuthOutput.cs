@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd.Auth;
@@ -10,7 +11,7 @@ internal static class AuthOutput
 {
     public static void PrintConfirmation(string text, OutputFormat format)
     {
-        if (format == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteString("result", text)));
+        if (format == OutputFormat.Json) JsonOutput.Print(new JsonObject { ["result"] = text });
         else TerminalText.WriteLine(text);
     }
 
@@ -18,7 +19,7 @@ internal static class AuthOutput
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.WriteObject(() => json.WriteStrings(column + "s", names)));
+            JsonOutput.Print(new JsonObject { [column + "s"] = names.ToJson() });
         }
         else if (format == OutputFormat.Table)
         {
@@ -36,11 +37,11 @@ internal static class AuthOutput
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.WriteObject(() =>
+            JsonOutput.Print(new JsonObject
             {
-                json.WriteString("user", name);
-                json.WriteStrings("roles", roles);
-            }));
+                ["user"] = name,
+                ["roles"] = roles.ToJson(),
+            });
         }
         else if (format == OutputFormat.Table)
         {
@@ -55,7 +56,7 @@ internal static class AuthOutput
 
     public static void PrintRole(string name, IReadOnlyCollection<Permission> permissions, OutputFormat format)
     {
-        if (format == OutputFormat.Json) PrintRoleJson(name, permissions);
+        if (format == OutputFormat.Json) JsonOutput.Print(new JsonObject { ["role"] = name, ["permissions"] = permissions.ToJson(ToJson) });
         else if (format == OutputFormat.Table) PrintRoleTable(name, permissions);
         else PrintRoleLines(name, permissions);
     }
@@ -64,11 +65,11 @@ internal static class AuthOutput
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.WriteObject(() =>
+            JsonOutput.Print(new JsonObject
             {
-                json.WriteBoolean("enabled", isEnabled);
-                json.WriteNumber("revision", revision);
-            }));
+                ["enabled"] = isEnabled,
+                ["revision"] = revision,
+            });
         }
         else
         {
@@ -117,17 +118,12 @@ internal static class AuthOutput
         Tables.Print(table);
     }
 
-    private static void PrintRoleJson(
-        string name, IReadOnlyCollection<Permission> permissions) => JsonOutput.Print(json => json.WriteObject(() =>
+    private static JsonObject ToJson(Permission permission)
     {
-        json.WriteString("role", name);
-        json.WritePropertyName("permissions");
-        json.WriteObjects(permissions, permission =>
-        {
-            json.WriteBase64String("key", permission.Key.Span);
-            if (!permission.RangeEnd.IsEmpty) json.WriteBase64String("range_end", permission.RangeEnd.Span);
-            json.WriteBoolean("read", CanRead(permission));
-            json.WriteBoolean("write", CanWrite(permission));
-        });
-    }));
+        var json = new JsonObject { ["key"] = permission.Key.ToBase64() };
+        if (!permission.RangeEnd.IsEmpty) json["range_end"] = permission.RangeEnd.ToBase64();
+        json["read"] = CanRead(permission);
+        json["write"] = CanWrite(permission);
+        return json;
+    }
 }

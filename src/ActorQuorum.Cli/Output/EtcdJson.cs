@@ -41,10 +41,7 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
     {
         WriteHeader(result.Header);
         if (result.PrevKv is { } previous)
-        {
-            json.WritePropertyName("prev_kv");
-            json.WriteObject(() => WriteFields(previous));
-        }
+            WriteObject("prev_kv", () => WriteFields(previous));
     }
 
     private void WriteFields(RangeResponse result)
@@ -70,8 +67,7 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
         json.WritePropertyName("responses");
         json.WriteObjects(result.Responses, response =>
         {
-            json.WritePropertyName("Response");
-            json.WriteObject(() => WriteResponse(response));
+            WriteObject("Response", () => WriteResponse(response));
         });
     }
 
@@ -100,8 +96,7 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
     private void WriteHeader(ResponseHeader? header, string name = "header")
     {
         if (header is null) return;
-        json.WritePropertyName(name);
-        json.WriteObject(() =>
+        WriteObject(name, () =>
         {
             if (header.ClusterId != 0) json.WriteNumber("cluster_id", header.ClusterId);
             if (header.MemberId != 0) json.WriteNumber("member_id", header.MemberId);

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Journals;
 
@@ -19,25 +20,25 @@ internal static class JournalOutput
             return;
         }
 
-        JsonOutput.Print(json => json.WriteObject(() =>
+        JsonOutput.Print(new JsonObject
         {
-            json.WriteString("persistence_id", id.PersistenceId);
-            json.WriteNumber("highest_sequence_nr", id.Highest);
-            json.WriteNumber("writes", id.Writes);
-            json.WriteNumber("snapshots", id.Snapshots);
-        }));
+            ["persistence_id"] = id.PersistenceId,
+            ["highest_sequence_nr"] = id.Highest,
+            ["writes"] = id.Writes,
+            ["snapshots"] = id.Snapshots,
+        });
     }
 
     public static void Print(List<(string Name, long Count, long Bytes)> sizes, OutputFormat format)
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.WriteObjects(sizes, row =>
+            JsonOutput.Print(sizes, row => new()
             {
-                json.WriteString("part", row.Name);
-                json.WriteNumber("count", row.Count);
-                json.WriteNumber("bytes", row.Bytes);
-            }));
+                ["part"] = row.Name,
+                ["count"] = row.Count,
+                ["bytes"] = row.Bytes,
+            });
         }
         else if (format == OutputFormat.Simple)
         {
@@ -55,15 +56,15 @@ internal static class JournalOutput
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.WriteObjects(clusters, cluster =>
+            JsonOutput.Print(clusters, cluster => new()
             {
-                json.WriteString("name", cluster.Name);
-                json.WriteStrings("endpoints", cluster.Endpoints);
-                json.WriteNumber("slices", cluster.Slices);
-                json.WriteNumber("former_slices", cluster.FormerSlices);
-                json.WriteNumber("planned_slices", cluster.PlannedSlices);
-                json.WriteString("problem", cluster.Problem?.Message);
-            }));
+                ["name"] = cluster.Name,
+                ["endpoints"] = cluster.Endpoints.ToJson(),
+                ["slices"] = cluster.Slices,
+                ["former_slices"] = cluster.FormerSlices,
+                ["planned_slices"] = cluster.PlannedSlices,
+                ["problem"] = cluster.Problem?.Message,
+            });
             return;
         }
 
@@ -93,11 +94,11 @@ internal static class JournalOutput
             return;
         }
 
-        JsonOutput.Print(json => json.WriteObject(() =>
+        JsonOutput.Print(new JsonObject
         {
-            json.WriteNumber("events", events);
-            json.WriteNumber("snapshots", snapshots);
-        }));
+            ["events"] = events,
+            ["snapshots"] = snapshots,
+        });
     }
 
     /// <summary>
@@ -113,12 +114,12 @@ internal static class JournalOutput
             return;
         }
 
-        JsonOutput.Print(json => json.WriteObject(() =>
+        JsonOutput.Print(new JsonObject
         {
-            json.WriteString("persistence_id", persistenceId);
-            json.WriteNumber("slice", slice);
-            json.WriteStrings("clusters", chain);
-        }));
+            ["persistence_id"] = persistenceId,
+            ["slice"] = slice,
+            ["clusters"] = chain.ToJson(),
+        });
     }
 
     public static void Print(string persistenceId, ErasedId erased, OutputFormat format)
@@ -134,17 +135,17 @@ internal static class JournalOutput
             return;
         }
 
-        JsonOutput.Print(json => json.WriteObject(() =>
+        JsonOutput.Print(new JsonObject
         {
-            json.WriteNumber("events", erased.Events);
-            json.WriteNumber("snapshots", erased.Snapshots);
-            json.WriteStrings("clusters", erased.Clusters);
-            json.WriteString("erased_at", erased.ErasedAt.UtcDateTime);
-            json.WriteBoolean("has_left_files", erased.HasLeftFiles);
-            json.WriteStrings("overtaken_projections", erased.OvertakenProjections);
-            json.WriteStrings("projections_without_callback", erased.ProjectionsWithoutCallback);
-            json.WriteStrings("pending_projections", erased.PendingProjections);
-            json.WriteString("remains", erased.Remains);
-        }));
+            ["events"] = erased.Events,
+            ["snapshots"] = erased.Snapshots,
+            ["clusters"] = erased.Clusters.ToJson(),
+            ["erased_at"] = erased.ErasedAt.UtcDateTime,
+            ["has_left_files"] = erased.HasLeftFiles,
+            ["overtaken_projections"] = erased.OvertakenProjections.ToJson(),
+            ["projections_without_callback"] = erased.ProjectionsWithoutCallback.ToJson(),
+            ["pending_projections"] = erased.PendingProjections.ToJson(),
+            ["remains"] = erased.Remains,
+        });
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using Google.Protobuf;
@@ -15,7 +16,7 @@ internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? Remai
     public static int Print(IReadOnlyCollection<long> ids, OutputFormat format)
     {
         if (format == OutputFormat.Json)
-            return JsonOutput.Print(json => json.WriteObjects(ids, id => json.WriteString("id", LeaseSyntax.FormatId(id))));
+            return JsonOutput.Print(ids, id => new() { ["id"] = LeaseSyntax.FormatId(id) });
         if (format == OutputFormat.Simple) Console.WriteLine($"found {ids.Count} leases");
         if (format == OutputFormat.Table)
         {
@@ -33,22 +34,20 @@ internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? Remai
 
     public int Print(OutputFormat format)
     {
-        if (format == OutputFormat.Json) return PrintJson();
+        if (format == OutputFormat.Json) return JsonOutput.Print(ToJson());
         if (format == OutputFormat.Table) PrintTable();
         else Console.WriteLine(Plain);
         return ExitCode.Ok;
     }
 
-    private int PrintJson() => JsonOutput.Print(json => json.WriteObject(() =>
+    private JsonObject ToJson()
     {
-        json.WriteString("id", LeaseSyntax.FormatId(Id));
-        if (TtlSeconds is { } ttl) json.WriteNumber("ttl", ttl);
-        if (RemainingSeconds is { } remaining) json.WriteNumber("remaining", remaining);
-        if (Keys is null) return;
-        json.WriteStartArray("keys");
-        foreach (var key in Keys) json.WriteBase64StringValue(key.Span);
-        json.WriteEndArray();
-    }));
+        var json = new JsonObject { ["id"] = LeaseSyntax.FormatId(Id) };
+        if (TtlSeconds is { } ttl) json["ttl"] = ttl;
+        if (RemainingSeconds is { } remaining) json["remaining"] = remaining;
+        if (Keys is not null) json["keys"] = Keys.ToJson(key => key.ToBase64());
+        return json;
+    }
 
     private void PrintTable()
     {

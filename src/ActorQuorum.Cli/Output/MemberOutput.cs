@@ -36,14 +36,14 @@ internal static class MemberOutput
         Tables.Print(table);
     }
 
-    private static void PrintJson(Member[] members) => JsonOutput.Print(json => json.WriteObjects(members, member =>
+    private static void PrintJson(Member[] members) => JsonOutput.Print(members, member => new()
     {
-        json.WriteString("id", Show.Id(member.ID));
-        json.WriteString("name", member.Name);
-        json.WriteStrings("peers", member.PeerURLs);
-        json.WriteStrings("clients", member.ClientURLs);
-        json.WriteBoolean("voter", !member.IsLearner);
-    }));
+        ["id"] = Show.Id(member.ID),
+        ["name"] = member.Name,
+        ["peers"] = member.PeerURLs.ToJson(),
+        ["clients"] = member.ClientURLs.ToJson(),
+        ["voter"] = !member.IsLearner,
+    });
 
     private static string Urls(IEnumerable<string> urls) => string.Join(',', urls);
 }

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
 
@@ -36,17 +36,16 @@ internal static class ProblemOutput
 
     public static string ToLine(this StatusProblem problem) => $"{problem.Description} {problem.Remedy}";
 
-    public static void Write(Utf8JsonWriter json, StatusResponse status)
+    public static void AddTo(JsonObject json, StatusResponse status)
     {
-        if (status.HasSpareVoters) json.WriteNumber("spare_voters", status.SpareVoters);
-        json.WritePropertyName("problems");
-        json.WriteObjects(status.Problems, problem =>
+        if (status.HasSpareVoters) json["spare_voters"] = status.SpareVoters;
+        json["problems"] = status.Problems.ToJson(problem => new JsonObject
         {
-            json.WriteString("member", Show.Id(problem.Member));
-            json.WriteString("kind", problem.Kind);
-            json.WriteString("description", problem.Description);
-            json.WriteString("remedy", problem.Remedy);
-            json.WriteBoolean("warning", problem.Warning);
+            ["member"] = Show.Id(problem.Member),
+            ["kind"] = problem.Kind,
+            ["description"] = problem.Description,
+            ["remedy"] = problem.Remedy,
+            ["warning"] = problem.Warning,
         });
     }
 }

@@ -17,16 +17,16 @@ internal static class ProjectionOutput
         var rows = reports.ConvertAll(Summarize);
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.WriteObjects(rows, row =>
+            JsonOutput.Print(rows, row => new()
             {
-                json.WriteString("name", row.Name);
-                json.WriteString("tag", row.Tag);
-                json.WriteString("state", row.State);
-                json.WriteString("offset", row.Offset);
-                json.WriteNumber("lag_seconds", row.LagSeconds);
-                json.WriteNumber("kept_bytes", row.KeptBytes);
-                json.WriteString("problem", row.Problem);
-            }));
+                ["name"] = row.Name,
+                ["tag"] = row.Tag,
+                ["state"] = row.State,
+                ["offset"] = row.Offset,
+                ["lag_seconds"] = row.LagSeconds,
+                ["kept_bytes"] = row.KeptBytes,
+                ["problem"] = row.Problem,
+            });
             return;
         }
 

@@ -13,12 +13,12 @@ internal static class SettingsOutput
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.WriteObjects(settings, setting =>
+            JsonOutput.Print(settings, setting => new()
             {
-                json.WriteString("key", setting.Key);
-                json.WriteString("value", setting.Value);
-                json.WriteString("source", setting.Source);
-            }));
+                ["key"] = setting.Key,
+                ["value"] = setting.Value,
+                ["source"] = setting.Source,
+            });
         }
         else if (format == OutputFormat.Table)
         {

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
 
@@ -21,13 +21,13 @@ internal static class SpaceOutput
         if (table.Rows.Count > 0) Tables.Print(table);
     }
 
-    public static void Write(Utf8JsonWriter json, StatusResponse status)
+    public static void AddTo(JsonObject json, StatusResponse status)
     {
         if (status.MemoryQuota == 0) return;
-        json.WriteNumber("memory_bytes", status.MemorySize);
-        json.WriteNumber("memory_quota_bytes", status.MemoryQuota);
-        json.WriteNumber("store_bytes", status.DbSizeInUse);
-        if (status.DiskQuota > 0) json.WriteNumber("disk_quota_bytes", status.DiskQuota);
-        json.WriteNumber("value_files_bytes", status.ValueFilesSize);
+        json["memory_bytes"] = status.MemorySize;
+        json["memory_quota_bytes"] = status.MemoryQuota;
+        json["store_bytes"] = status.DbSizeInUse;
+        if (status.DiskQuota > 0) json["disk_quota_bytes"] = status.DiskQuota;
+        json["value_files_bytes"] = status.ValueFilesSize;
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Proofs;
 using ActorQuorum.TestKit.Faults;
@@ -12,7 +13,7 @@ namespace ActorQuorum.Cli.Simulations;
 internal static class FaultNames
 {
     private static readonly ImmutableSortedDictionary<string, FaultKind> ByName =
-        Enum.GetValues<FaultKind>().ToImmutableSortedDictionary(GetName, fault => fault, StringComparer.Ordinal);
+        Enum.GetValues<FaultKind>().ToImmutableSortedDictionary(fault => GetName(fault), fault => fault, StringComparer.Ordinal);
 
     /// <summary>The name that enables membership changes. They are not faults, but are also selected with <c>--faults</c>.</summary>
     private const string Members = "members";
@@ -50,10 +51,10 @@ internal static class FaultNames
     {
         var kinds = Enum.GetValues<VotingFaultKind>();
         foreach (var kind in kinds)
-            if (ToKebabCase(kind.ToString()) == name) return kind;
+            if (GetName(kind) == name) return kind;
         throw CommandFailedException.Usage(
             $"the broadcast election has no fault '{name}'; "
-            + $"use {string.Join(", ", kinds.Select(kind => ToKebabCase(kind.ToString())))}, or all, or none.");
+            + $"use {string.Join(", ", kinds.Select(kind => GetName(kind)))}, or all, or none.");
     }
 
     private static FaultKind ParseFault(string name) =>
@@ -61,8 +62,5 @@ internal static class FaultNames
             ? fault
             : throw CommandFailedException.Usage($"there is no fault '{name}'; use {All}, or all, or none.");
 
-    private static string GetName(FaultKind fault) => ToKebabCase(fault.ToString());
-
-    private static string ToKebabCase(string name) =>
-        string.Concat(name.Select((c, i) => char.IsUpper(c) && i > 0 ? $"-{char.ToLowerInvariant(c)}" : $"{char.ToLowerInvariant(c)}"));
+    private static string GetName(Enum fault) => JsonNamingPolicy.KebabCaseLower.ConvertName(fault.ToString());
 }

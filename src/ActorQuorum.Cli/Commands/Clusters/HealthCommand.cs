@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
@@ -47,13 +48,13 @@ internal static class HealthCommand
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.WriteObjects(results, result =>
+            JsonOutput.Print(results, result =>
             {
-                json.WriteString("endpoint", result.Address);
-                json.WriteBoolean("health", result.Health.Failure is null);
-                if (result.Health.Failure is { } failure) json.WriteString("error", failure);
-                if (result.Health.Problems.Count > 0) json.WriteStrings("problems", result.Health.Problems);
-            }));
+                var json = new JsonObject { ["endpoint"] = result.Address, ["health"] = result.Health.Failure is null };
+                if (result.Health.Failure is { } failure) json["error"] = failure;
+                if (result.Health.Problems.Count > 0) json["problems"] = result.Health.Problems.ToJson();
+                return json;
+            });
             return;
         }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
@@ -78,7 +79,7 @@ internal static class StatusCommand
     {
         if (format == OutputFormat.Json)
         {
-            PrintJson(rows);
+            JsonOutput.Print(rows, ToJson);
             return;
         }
 
@@ -154,35 +155,34 @@ internal static class StatusCommand
         Show.Size(status.DbSize),
     ];
 
-    private static void PrintJson(Row[] rows) => JsonOutput.Print(json => json.WriteObjects(rows, row =>
+    private static JsonObject ToJson(Row row)
     {
-        json.WriteString("endpoint", row.Address);
-        if (row.Status is not { } status)
+        if (row.Status is not { } status) return new() { ["endpoint"] = row.Address, ["error"] = row.Reason };
+        var json = new JsonObject
         {
-            json.WriteString("error", row.Reason);
-            return;
-        }
-
-        json.WriteString("name", row.Name);
-        json.WriteString("id", Show.Id(status.Header.MemberId));
-        json.WriteString("cluster", Show.Id(status.Header.ClusterId));
-        json.WriteString("role", Role(status));
-        json.WriteNumber("term", status.RaftTerm);
-        json.WriteNumber("index", status.RaftIndex);
-        json.WriteNumber("applied", status.RaftAppliedIndex);
-        json.WriteNumber("size_bytes", status.DbSize);
-        SpaceOutput.Write(json, status);
-        json.WriteString("version", Version(status));
+            ["endpoint"] = row.Address,
+            ["name"] = row.Name,
+            ["id"] = Show.Id(status.Header.MemberId),
+            ["cluster"] = Show.Id(status.Header.ClusterId),
+            ["role"] = Role(status),
+            ["term"] = status.RaftTerm,
+            ["index"] = status.RaftIndex,
+            ["applied"] = status.RaftAppliedIndex,
+            ["size_bytes"] = status.DbSize,
+        };
+        SpaceOutput.AddTo(json, status);
+        json["version"] = Version(status);
         if (GetLevels(status) is var (level, supported))
         {
-            json.WriteNumber("feature_level", level);
-            json.WriteNumber("supported_feature_level", supported);
+            json["feature_level"] = level;
+            json["supported_feature_level"] = supported;
         }
 
-        json.WriteString("data_directory", status.DataDirectory);
-        json.WriteStrings("errors", status.Errors);
-        ProblemOutput.Write(json, status);
-    }));
+        json["data_directory"] = status.DataDirectory;
+        json["errors"] = status.Errors.ToJson();
+        ProblemOutput.AddTo(json, status);
+        return json;
+    }
 
     /// <summary>Returns the ActorQuorum version, or the etcd version if the server is not an ActorQuorum node.</summary>
     private static string Version(StatusResponse status) =>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Offline;
@@ -115,7 +116,7 @@ internal static class JournalBackupCommands
             throw new CommandFailedException($"cannot write {folder}: {e.Message}", e);
         }
 
-        if (journal.Format == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteStrings("clusters", names)));
+        if (journal.Format == OutputFormat.Json) JsonOutput.Print(new JsonObject { ["clusters"] = names.ToJson() });
         else Console.WriteLine($"Saved to {folder}: {string.Join(", ", names)}. The files have all keys, so keep them secret.");
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
@@ -102,13 +103,13 @@ internal static class JournalRepairCommands
                 return;
             }
 
-            JsonOutput.Print(json => json.WriteObject(() =>
+            JsonOutput.Print(new JsonObject
             {
-                json.WriteNumber("events", import.Imported);
-                json.WriteNumber("skipped", import.Skipped);
-                json.WriteNumber("incomplete_ids", import.IncompleteIds.Count);
-                json.WriteNumber("snapshots", import.Snapshots);
-            }));
+                ["events"] = import.Imported,
+                ["skipped"] = import.Skipped,
+                ["incomplete_ids"] = import.IncompleteIds.Count,
+                ["snapshots"] = import.Snapshots,
+            });
         });
     }
 
