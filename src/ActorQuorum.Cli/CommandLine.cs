@@ -169,8 +169,10 @@ internal static class CommandLine
     }
 
     /// <summary>Returns an error for an argument that contains U+FFFD, with which the runtime replaces invalid bytes, or null.</summary>
-    private static string? FindUndecodedArgument(string[] args) =>
-        Array.FindIndex(args, argument => argument.Contains('\uFFFD', StringComparison.Ordinal)) is >= 0 and var index
-            ? $"argument {index + 1} has a byte that is not valid UTF-8: save the script as UTF-8. To store other bytes, use put --file."
-            : null;
+    private static string? FindUndecodedArgument(string[] args)
+    {
+        var index = Array.FindIndex(args, argument => argument.Contains('\uFFFD'));
+        if (index < 0) return null;
+        return $"argument {index + 1} has a byte that is not valid UTF-8: save the script as UTF-8. To store other bytes, use put --file.";
+    }
 }

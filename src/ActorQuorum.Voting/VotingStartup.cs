@@ -157,7 +157,8 @@ internal static class VotingStartup
     /// </summary>
     private static TimeSpan GetTickInterval(VotingElectionOptions election)
     {
-        var (preferred, max) = (election.Heartbeat / 2, (election.Lost - election.StopActing) / 3);
+        var preferred = election.Heartbeat / 2;
+        var max = (election.Lost - election.StopActing) / 3;
         return preferred < max ? preferred : max;
     }
 

@@ -135,7 +135,11 @@ internal sealed partial class LoadConnection
             throw;
         }
 
-        (_inputLength, _lastStreamId, _receivedBytes, _connectionWindow, _streamWindow) = (0, -1, 0, DefaultWindow, DefaultWindow);
+        _inputLength = 0;
+        _lastStreamId = -1;
+        _receivedBytes = 0;
+        _connectionWindow = DefaultWindow;
+        _streamWindow = DefaultWindow;
         _output.Clear();
         _output.WriteRaw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
 

@@ -20,7 +20,8 @@ internal sealed class LoadProgress(TextWriter terminal, bool isShown)
         if (!isShown) return;
         var all = counts.GetAllLatencies();
         var rate = (all.Count - _lastCount) / Math.Max(0.001, (elapsed - _lastTime).TotalSeconds);
-        (_lastTime, _lastCount) = (elapsed, all.Count);
+        _lastTime = elapsed;
+        _lastCount = all.Count;
         terminal.Write($"{EraseLine}{elapsed.TotalSeconds,5:0.0} s  {rate,8:N0}/s  p50 {Show(all, 0.5)}  p99 {Show(all, 0.99)}  "
             + $"max {LoadReport.FormatTime(all.MaxMicroseconds)}  {counts.Errors:N0} errors  {openConnections} connections");
     }

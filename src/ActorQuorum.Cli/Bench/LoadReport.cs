@@ -30,7 +30,8 @@ internal static class LoadReport
 
     private static IEnumerable<(string Name, LatencyHistogram Latencies)> Rows(LoadResult result)
     {
-        var (puts, gets) = (result.Counts.GetLatencies(LoadKind.Put), result.Counts.GetLatencies(LoadKind.Get));
+        var puts = result.Counts.GetLatencies(LoadKind.Put);
+        var gets = result.Counts.GetLatencies(LoadKind.Get);
         if (result.Plan.ReadFraction < 1) yield return ("put", puts);
         if (result.Plan.ReadFraction > 0) yield return ("get", gets);
         if (result.Plan.ReadFraction is > 0 and < 1) yield return ("both", result.Counts.GetAllLatencies());

@@ -53,12 +53,18 @@ internal sealed class LoadRun
         var load = new FillLoad(_plan.Keys);
         var filling = Task.WhenAll(_connections.Select(
             connection => Task.Run(() => connection.RunAsync(load, () => long.MaxValue, end.Token), default)));
-        var (lastAcknowledged, lastProgressAt) = (0, Stopwatch.GetTimestamp());
+        var lastAcknowledged = 0;
+        var lastProgressAt = Stopwatch.GetTimestamp();
         while (await Task.WhenAny(filling, Task.Delay(RedrawInterval, cancellationToken)) != filling
             && !cancellationToken.IsCancellationRequested)
         {
             _progress.ShowMessage($"writing keys for the reads: {load.Acknowledged} of {_plan.Keys}");
-            if (load.Acknowledged > lastAcknowledged) (lastAcknowledged, lastProgressAt) = (load.Acknowledged, Stopwatch.GetTimestamp());
+            if (load.Acknowledged > lastAcknowledged)
+            {
+                lastAcknowledged = load.Acknowledged;
+                lastProgressAt = Stopwatch.GetTimestamp();
+            }
+
             if (Stopwatch.GetElapsedTime(lastProgressAt) < FillTimeout) continue;
             load.End();
             await end.CancelAsync();
@@ -103,9 +109,10 @@ internal sealed class LoadRun
     private async Task ShowProgressAsync(string phase, TimeSpan duration, CancellationToken cancellationToken)
     {
         var began = Stopwatch.GetTimestamp();
-        while (Stopwatch.GetElapsedTime(began) is var elapsed && elapsed < duration && !cancellationToken.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
-            var left = duration - elapsed;
+            var left = duration - Stopwatch.GetElapsedTime(began);
+            if (left <= TimeSpan.Zero) return;
             await Task.Delay(left < RedrawInterval ? left : RedrawInterval, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (phase.Length > 0) _progress.ShowMessage(phase);

@@ -31,7 +31,8 @@ internal sealed class CertificateFolder : IDisposable
     public CertificateFolder(string path, DateTimeOffset now, TimeSpan lifetime)
     {
         Paths = new(Path.GetFullPath(path));
-        (_from, _until) = (now - s_clockSkew, now + lifetime);
+        _from = now - s_clockSkew;
+        _until = now + lifetime;
         AtomicFile.CreateDirectory(
             Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Paths.Folder)) ?? Paths.Folder, isPrivate: false);
         AtomicFile.CreateDirectory(Paths.Folder, isPrivate: true);

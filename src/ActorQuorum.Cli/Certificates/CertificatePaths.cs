@@ -18,7 +18,8 @@ internal sealed record CertificatePaths(string Folder)
         get
         {
             var file = Quote(Folder + Path.DirectorySeparatorChar) + "${actorquorum.node.name}";
-            var (certificate, key) = ($"{file}\".crt\"", $"{file}\".key\"");
+            var certificate = $"{file}\".crt\"";
+            var key = $"{file}\".key\"";
             return $$"""
                 actorquorum.server.tls {
                   certificate = {{certificate}}

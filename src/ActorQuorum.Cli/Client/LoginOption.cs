@@ -23,6 +23,6 @@ internal static class LoginOption
 
         /// <summary>Splits <c>NAME[:PASSWORD]</c>. The password can contain colons.</summary>
         public static (string Name, string? Password) Split(string user) =>
-            user.IndexOf(':', StringComparison.Ordinal) is >= 0 and var colon ? (user[..colon], user[(colon + 1)..]) : (user, null);
+            user.Split(':', 2) is [var name, var password] ? (name, password) : (user, null);
     }
 }

@@ -59,7 +59,7 @@ internal sealed class ClusterFiles
         if (tls && options.Server.Tls is null) throw Mismatch("no TLS", "no --tls");
         if (nodes is { } requestedCount && requestedCount != members.Count)
             throw Mismatch($"{members.Count} nodes", $"--nodes {members.Count}");
-        if (basePort is { } port && Plan(members.Count, new PortPlan(port)) is var planned && !planned.SequenceEqual(members))
+        if (basePort is { } port && !Plan(members.Count, new PortPlan(port)).SequenceEqual(members))
             throw Mismatch($"other ports ({members[0].ClientAddress}, ...)", "no --base-port");
         return members;
     }

@@ -112,7 +112,8 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
         if (contact is not { Status: not null, Endpoint: { } endpoint }) return member;
         try
         {
-            var (sentAt, started) = (DateTimeOffset.UtcNow, Stopwatch.GetTimestamp());
+            var sentAt = DateTimeOffset.UtcNow;
+            var started = Stopwatch.GetTimestamp();
             var status = await GetStatusAsync(endpoint, new() { Examine = true });
             var halfTrip = Stopwatch.GetElapsedTime(started) / 2;
             return member with

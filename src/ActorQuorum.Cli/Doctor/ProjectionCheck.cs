@@ -25,7 +25,8 @@ internal static class ProjectionCheck
             var advice = new OperatorAdvice(perCluster.Key, router.Keys.Prefix);
             var isRunning = (await ProjectionProgress.ReadAsync(router, perCluster.First(), default)).IsRunning;
             check.Facts.Add(isRunning ? perCluster.Key : $"{perCluster.Key} (not running)");
-            if (!isRunning && perCluster.Sum(registration => registration.Counters.KeptBytes) is > 0 and var keptBytes)
+            var keptBytes = perCluster.Sum(registration => registration.Counters.KeptBytes);
+            if (!isRunning && keptBytes > 0)
                 check.Fail($"{subject} holds {Show.Size(keptBytes)}.", advice.Abandoned);
             if (advice.FindDefects([.. perCluster]) is { } defects) check.Fail($"{subject} may have a wrong read model.", defects);
 

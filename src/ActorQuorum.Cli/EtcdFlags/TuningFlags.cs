@@ -59,7 +59,8 @@ internal sealed class TuningFlags(FlagTranslation translation)
     /// </summary>
     private void TranslateTokens()
     {
-        var (min, max) = (TimeSpan.FromSeconds(1), TimeSpan.FromDays(366));
+        var min = TimeSpan.FromSeconds(1);
+        var max = TimeSpan.FromDays(366);
         if (_flags["auth-token"] is { Items: ["jwt", .. var options] } jwt)
         {
             var ttl = options.LastOrDefault(option => option.StartsWith("ttl=", StringComparison.Ordinal))?["ttl=".Length..] ?? "5m";

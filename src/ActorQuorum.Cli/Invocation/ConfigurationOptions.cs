@@ -74,8 +74,11 @@ internal sealed class ConfigurationOptions : IOptionGroup
             $"there is no configuration: pass --config FILE, or set environment variables such as {EnvironmentSettings.Prefix}NODE__NAME, "
             + "with two underscores between the parts.");
 
-    private static string HidePassword(string word) =>
-        word.Split('=')[0] is var key && key.Contains("password", StringComparison.OrdinalIgnoreCase) ? $"{key}=PASSWORD" : word;
+    private static string HidePassword(string word)
+    {
+        var key = word.Split('=')[0];
+        return key.Contains("password", StringComparison.OrdinalIgnoreCase) ? $"{key}=PASSWORD" : word;
+    }
 
     private static Setting ToSetting(string word)
     {

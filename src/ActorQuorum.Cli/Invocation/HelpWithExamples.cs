@@ -46,7 +46,8 @@ internal sealed class HelpWithExamples(IReadOnlyList<CommandGroup> groups) : Syn
 
     public override int Invoke(ParseResult parseResult)
     {
-        var (command, output) = (parseResult.CommandResult.Command, parseResult.InvocationConfiguration.Output);
+        var command = parseResult.CommandResult.Command;
+        var output = parseResult.InvocationConfiguration.Output;
         var width = output == Console.Out && !Console.IsOutputRedirected && Console.WindowWidth > 0
             ? Math.Clamp(Console.WindowWidth, MinWidth, MaxWidth)
             : MaxWidth;
@@ -107,9 +108,10 @@ internal sealed class HelpWithExamples(IReadOnlyList<CommandGroup> groups) : Syn
     {
         const string Continuation = " \\";
         var width = MaxWidth - Indent.Length;
-        while (example.Length > width
-            && example.LastIndexOf(" --", width - Continuation.Length, StringComparison.Ordinal) is var end && end > Indent.Length)
+        while (example.Length > width)
         {
+            var end = example.LastIndexOf(" --", width - Continuation.Length, StringComparison.Ordinal);
+            if (end <= Indent.Length) break;
             yield return example[..end] + Continuation;
             example = Indent + example[(end + 1)..];
         }

@@ -31,7 +31,12 @@ internal static partial class Descendants
     public static void Reap(Process? command)
     {
         var kept = command is { HasExited: false } ? command.Id : 0;
-        for (var i = 0; i < MaxReaped && FindZombie() is > 0 and var id && id != kept; i++) _ = WaitForChild(id, 0, NoHang);
+        for (var i = 0; i < MaxReaped; i++)
+        {
+            var zombie = FindZombie();
+            if (zombie <= 0 || zombie == kept) return;
+            _ = WaitForChild(zombie, 0, NoHang);
+        }
     }
 
     /// <summary>Creates the tree of all descendants.</summary>

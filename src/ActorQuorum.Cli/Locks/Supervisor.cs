@@ -80,7 +80,8 @@ internal static partial class Supervisor
         {
             while (!exited.IsCompleted)
             {
-                var (changed, remaining) = (lease.Changed, getRemaining());
+                var changed = lease.Changed;
+                var remaining = getRemaining();
                 if (remaining <= TimeSpan.Zero) return false;
                 using var timeout = new CancellationTokenSource(remaining);
                 await Task.WhenAny(exited, changed, Task.Delay(Timeout.Infinite, timeout.Token));

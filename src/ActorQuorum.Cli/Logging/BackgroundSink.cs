@@ -27,7 +27,8 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
 
     public BackgroundSink(ILogEventSink inner, TimeSpan flushTimeout)
     {
-        (_inner, _flushTimeout) = (inner, flushTimeout);
+        _inner = inner;
+        _flushTimeout = flushTimeout;
         _thread = new Thread(Write) { IsBackground = true, Name = "log" };
         _thread.Start();
     }

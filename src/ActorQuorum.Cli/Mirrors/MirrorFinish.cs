@@ -93,7 +93,8 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
         Console.WriteLine(wasComplete
             ? $"The target has all changes up to revision {state.Revision} of the source. Later ones can be missing, or applied in part."
             : $"The mirror was comparing all keys with revision {state.Revision} of the source. Any key can be missing or out of date.");
-        if (leaseRecords.Count - _leasedKeys is > 0 and var missingKeys)
+        var missingKeys = leaseRecords.Count - _leasedKeys;
+        if (missingKeys > 0)
             Console.WriteLine(
                 $"Leased keys missing in the target: {missingKeys}. Their leases may have expired during an earlier attempt.");
         Console.WriteLine("Leases without keys were not copied, so their clients must grant new ones.");

@@ -154,7 +154,8 @@ internal sealed class MirrorFollower(
         if (line == _lastLine) return null;
         if (behind == 0)
         {
-            var (sourceCount, targetCount) = (await source.CountAsync(), await target.CountAsync());
+            var sourceCount = await source.CountAsync();
+            var targetCount = await target.CountAsync();
             if (sourceCount.Header.Revision != state.Revision) return null;
             if (sourceCount.Count != targetCount.Count)
                 return $"The source has {sourceCount.Count} keys, and the target has {targetCount.Count}.";

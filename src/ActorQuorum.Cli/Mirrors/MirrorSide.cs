@@ -108,7 +108,8 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         }
         catch (CommandFailedException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Rejected })
         {
-            var (key, more) = (NameKey(GetKey(batch.Success[0])), batch.Success.Count > 1 ? $" and {batch.Success.Count - 1} more" : "");
+            var key = NameKey(GetKey(batch.Success[0]));
+            var more = batch.Success.Count > 1 ? $" and {batch.Success.Count - 1} more" : "";
             throw new CommandFailedException($"cannot write the key '{key}'{more}: {e.Message}", e);
         }
     }

@@ -82,9 +82,11 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
     /// <summary>Describes how another client has changed the target, or brings the record up to date and returns null.</summary>
     public async Task<string?> FindOtherWriteAsync()
     {
-        var (record, revision) = (Record, await ReadRevisionAsync());
+        var record = Record;
+        var revision = await ReadRevisionAsync();
         if (revision == record.Revision) return null;
-        var (versions, newValues) = (0UL, 0UL);
+        var versions = 0UL;
+        var newValues = 0UL;
         KeyValue? written = null;
         await foreach (var pair in target.ReadAsync(revision))
         {
@@ -111,12 +113,14 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
     public async Task<long> WriteAsync(IAsyncEnumerable<RequestOp> changes, Action? beforeBatch = null)
     {
         List<RequestOp> batch = [];
-        var (sizeBytes, count) = (0, 0L);
+        var sizeBytes = 0;
+        var count = 0L;
         await foreach (var change in changes)
         {
             if (batch.Count == MaxBatchKeys || sizeBytes + change.CalculateSize() > MaxBatchBytes) await FlushAsync();
             batch.Add(change);
-            (sizeBytes, count) = (sizeBytes + change.CalculateSize(), count + 1);
+            sizeBytes = sizeBytes + change.CalculateSize();
+            count = count + 1;
         }
 
         await FlushAsync();
@@ -126,7 +130,8 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
         {
             beforeBatch?.Invoke();
             if (batch.Count > 0) await WriteBatchAsync(batch);
-            (batch, sizeBytes) = ([], 0);
+            batch = [];
+            sizeBytes = 0;
         }
     }
 

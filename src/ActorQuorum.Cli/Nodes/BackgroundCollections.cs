@@ -39,7 +39,8 @@ internal sealed class BackgroundCollections(TimeSpan electionTimeout)
         // Otherwise, a fragmented heap is compacted with a blocking collection, even if memory is plentiful.
         GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
         if (GCSettings.IsServerGC) return null;
-        var (collections, startedAt) = (new BackgroundCollections(electionTimeout), TimeProvider.System.GetTimestamp());
+        var collections = new BackgroundCollections(electionTimeout);
+        var startedAt = TimeProvider.System.GetTimestamp();
         return new Timer(_ => collections.Check(TimeProvider.System.GetElapsedTime(startedAt)), null, s_period, s_period);
     }
 

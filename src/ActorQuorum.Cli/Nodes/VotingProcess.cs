@@ -21,7 +21,11 @@ internal sealed class VotingProcess
     private readonly VotingNode _node;
     private readonly ILogger _logger;
 
-    private VotingProcess(VotingNode node, ILogger logger) => (_node, _logger) = (node, logger);
+    private VotingProcess(VotingNode node, ILogger logger)
+    {
+        _node = node;
+        _logger = logger;
+    }
 
     /// <summary>Runs a node until it is asked to stop or stops by itself. Returns the exit code.</summary>
     public static async Task<int> RunAsync(VotingNodeOptions options, LoggingOptions logging, bool debug, bool belongsToCluster = false)

@@ -31,7 +31,8 @@ internal sealed class DiscardOptions : IOptionGroup
     /// <exception cref="CommandFailedException">The options do not cover all corrupt keys, or name an intact key.</exception>
     public List<LostKey> Choose(ParseResult parsed, OfflineNodeStore.StoredState state, string nodeName)
     {
-        var (lost, names) = (state.FindLostKeys(), (parsed.GetValue(_keys) ?? []).ToHashSet(StringComparer.Ordinal));
+        var lost = state.FindLostKeys();
+        var names = (parsed.GetValue(_keys) ?? []).ToHashSet(StringComparer.Ordinal);
 
         // Salvage is set if the key index itself is corrupt, and describes what could still be read.
         if (state.Salvage is not null) Describe(state, state.Salvage);

@@ -26,7 +26,8 @@ internal sealed class OfflineNode : IOptionGroup
     /// <exception cref="DataDirectoryException">The directory cannot be opened, for example because its node is running.</exception>
     public static OfflineNodeStore OpenStore(NodeOptions options)
     {
-        var (files, root) = (new LocalFileSystem(), options.DataDirectory);
+        var files = new LocalFileSystem();
+        var root = options.DataDirectory;
         var lockPath = Path.Combine(root, DirectoryLock.LockName);
         if (Environment.IsPrivilegedProcess && FileIdentity.FindOwner(lockPath) is > 0 and var owner)
         {

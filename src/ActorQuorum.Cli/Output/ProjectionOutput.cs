@@ -81,8 +81,8 @@ internal static class ProjectionOutput
         var offsets = Array.ConvertAll(registrations, registration => registration.Subscription.Positions.Min(slices => slices.Offset));
         var offset = offsets is [var only] ? $"{only}" : $"{new JournalPosition(SliceRange.All, 0, [.. offsets])}";
         var lag = report.Next is { } next ? Math.Max(0, DateTime.UtcNow.Ticks - next.Event.Timestamp) / TimeSpan.TicksPerSecond : 0;
-        return new(first.Name, first.Subscription.Tag, state, offset, lag, registrations.Sum(
-            registration => registration.Counters.KeptBytes), problem);
+        var keptBytes = registrations.Sum(registration => registration.Counters.KeptBytes);
+        return new(first.Name, first.Subscription.Tag, state, offset, lag, keptBytes, problem);
     }
 
     private sealed record Row(string Name, string? Tag, string State, string Offset, long LagSeconds, long KeptBytes, string? Problem);

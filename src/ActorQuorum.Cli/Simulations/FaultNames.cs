@@ -34,7 +34,8 @@ internal static class FaultNames
         if (text == "all") return (Nemesis.All, seed => FullWorkload.For(seed).Changes, seed => FullWorkload.For(seed).Upgrades);
         if (text == "none") return ([], _ => false, _ => false);
         var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        var (changesMembers, upgrades) = (names.Contains(Members), names.Contains(Upgrades));
+        var changesMembers = names.Contains(Members);
+        var upgrades = names.Contains(Upgrades);
         return ([.. names.Where(name => name is not (Members or Upgrades)).Select(ParseFault)], _ => changesMembers, _ => upgrades);
     }
 

@@ -35,9 +35,10 @@ internal abstract class SeedSweep(SeedRange seeds)
         return Task.Run(
             () => Parallel.For(0, Math.Min(Environment.ProcessorCount, seeds.Count), options, _ =>
             {
-                while (Failed is null && !cancellationToken.IsCancellationRequested
-                    && Interlocked.Increment(ref next) is var seed && seed <= seeds.Last)
+                while (Failed is null && !cancellationToken.IsCancellationRequested)
                 {
+                    var seed = Interlocked.Increment(ref next);
+                    if (seed > seeds.Last) return;
                     if (Catch(() => Run(seed)) is { } error) RecordFailure(seed, error);
                     Interlocked.Increment(ref _completedSeeds);
                 }

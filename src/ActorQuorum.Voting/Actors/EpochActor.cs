@@ -26,7 +26,10 @@ internal sealed class EpochActor(ActorHost host, IEpochStore epochs, IDiskThread
         {
             case SaveEpoch(var persist): if (!_isStopping) _pendingWrite = persist; break;
             case EpochSaved(var sequence): OnSaved(sequence); break;
-            case StopEpochs(var stopped): (_isStopping, _onStopped) = (true, stopped); break;
+            case StopEpochs(var stopped):
+                _isStopping = true;
+                _onStopped = stopped;
+                break;
             default: Unhandled(message); break;
         }
     }
@@ -46,7 +49,8 @@ internal sealed class EpochActor(ActorHost host, IEpochStore epochs, IDiskThread
 
     private void Write(PersistEpoch persist)
     {
-        (_pendingWrite, _isDiskBusy) = (null, true);
+        _pendingWrite = null;
+        _isDiskBusy = true;
         disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => _host.Storage.Tell(new EpochSaved(persist.Sequence)));
     }
 

@@ -42,7 +42,7 @@ internal static class ReachableAddress
 
     /// <summary>Whether this is a wildcard address, which other nodes cannot connect to.</summary>
     public static bool IsUnspecified(IPAddress address) =>
-        Normalize(address) is var plain && (plain.Equals(IPAddress.Any) || plain.Equals(IPAddress.IPv6Any));
+        Normalize(address).Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
     private static IPAddress Normalize(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 

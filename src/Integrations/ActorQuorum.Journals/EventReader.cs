@@ -77,7 +77,8 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
             List<StoredEvent> events = new(page.Count);
             foreach (var entry in page)
             {
-                var (last, record) = (PersistenceKeys.GetSequenceNr(entry.Key), EventRecord.TryDecode(entry, out var corruption));
+                var last = PersistenceKeys.GetSequenceNr(entry.Key);
+                var record = EventRecord.TryDecode(entry, out var corruption);
                 if (corruption is not null) events.Add(StoredEvent.CreateCorrupt(last, corruption));
                 for (var i = 0; i < record?.Events.Count; i++)
                 {

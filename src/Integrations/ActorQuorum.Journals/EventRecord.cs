@@ -37,9 +37,15 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
     public static EventRecord Decode(KeyValue entry)
     {
         var reader = new PackedReader(entry);
-        var (epoch, longId, events) = ((int)reader.Number(), reader.Text(), new StoredEvent[reader.Count()]);
-        var (sequenceNr, timestamp, serializerId) = (0L, 0L, 0);
-        var (writerGuid, manifest, serializerManifest) = ("", "", "");
+        var epoch = (int)reader.Number();
+        var longId = reader.Text();
+        var events = new StoredEvent[reader.Count()];
+        var sequenceNr = 0L;
+        var timestamp = 0L;
+        var serializerId = 0;
+        var writerGuid = "";
+        var manifest = "";
+        var serializerManifest = "";
         string[] tags = [];
         for (var i = 0; i < events.Length; i++)
         {
@@ -49,9 +55,12 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
             // The flag that new metadata follows.
             if (reader.Number() != 0)
             {
-                (writerGuid, manifest) = (reader.Text(), reader.Text());
-                (serializerId, serializerManifest) = ((int)reader.Number(), reader.Text());
-                tags = reader.Count() is var count and > 0 ? new string[count] : [];
+                writerGuid = reader.Text();
+                manifest = reader.Text();
+                serializerId = (int)reader.Number();
+                serializerManifest = reader.Text();
+                var tagCount = reader.Count();
+                tags = tagCount > 0 ? new string[tagCount] : [];
                 for (var j = 0; j < tags.Length; j++) tags[j] = reader.Text();
             }
 

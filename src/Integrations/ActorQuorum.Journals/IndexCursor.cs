@@ -71,7 +71,8 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
     private static RangeRequest ByRevision(ByteString prefix, int limit)
     {
         var request = StoreReader.Request(PersistenceKeys.WithPrefix(prefix), limit);
-        (request.SortTarget, request.SortOrder) = (RangeRequest.Types.SortTarget.Create, RangeRequest.Types.SortOrder.Ascend);
+        request.SortTarget = RangeRequest.Types.SortTarget.Create;
+        request.SortOrder = RangeRequest.Types.SortOrder.Ascend;
         return request;
     }
 
@@ -85,7 +86,8 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
     private async Task<List<IndexEntry>> ReadInEpochAsync(long toRevision, CancellationToken cancellationToken)
     {
         var request = ByRevision(EpochPrefix, PageEntries);
-        (request.MinCreateRevision, request.MaxCreateRevision) = (_revision + 1, toRevision);
+        request.MinCreateRevision = _revision + 1;
+        request.MaxCreateRevision = toRevision;
         var (page, _) = await reader.RangeAsync(request, cancellationToken).AnyContext();
         var entries = Sort(page.Kvs);
 
@@ -96,7 +98,8 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
 
     private List<IndexEntry> Advance(List<IndexEntry> entries)
     {
-        (_epoch, _revision) = (Epoch.GetNumber(entries[^1].LastOffset), entries[^1].Revision);
+        _epoch = Epoch.GetNumber(entries[^1].LastOffset);
+        _revision = entries[^1].Revision;
         return entries;
     }
 

@@ -54,7 +54,8 @@ internal sealed class IndexLookup(StoreReader reader, PersistenceKeys keys, Jour
     /// </summary>
     private async Task<long?> FindFromEndAsync(string? tag, long nth, long window, CancellationToken cancellationToken)
     {
-        var (index, epoch) = (GetIndex(tag), 0);
+        var index = GetIndex(tag);
+        var epoch = 0;
 
         // Binary search for the last epoch from which the index still has enough entries.
         for (var step = 1 << 30; step > 0; step >>= 1)
@@ -64,7 +65,8 @@ internal sealed class IndexLookup(StoreReader reader, PersistenceKeys keys, Jour
         }
 
         var (_, revision) = await metadata.ReadOffsetsAsync(cancellationToken).AnyContext();
-        var (cursor, last) = (new IndexCursor(reader, index, epoch), new Queue<IndexEntry>());
+        var cursor = new IndexCursor(reader, index, epoch);
+        var last = new Queue<IndexEntry>();
         while (await cursor.ReadAsync(revision, cancellationToken).AnyContext() is { Count: > 0 } entries)
         {
             entries.ForEach(last.Enqueue);

@@ -38,7 +38,8 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
     /// <summary>Lists the persistence IDs that have snapshots, with one read per ID.</summary>
     public async IAsyncEnumerable<KeyName> ListSnapshotIdsAsync()
     {
-        var (remaining, start) = (GetKeys('s'), keys.Key('s').Length);
+        var remaining = GetKeys('s');
+        var start = keys.Key('s').Length;
         while (await reader.FindFirstAsync(remaining, default).AnyContext() is { } key)
         {
             // A snapshot's key ends with the ID and an eight-byte sequence number.
@@ -66,7 +67,8 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
     /// </summary>
     public async Task<(long Count, long SizeBytes)> MeasureAsync(char kind, KeyName id)
     {
-        var (count, sizeBytes) = (0L, 0L);
+        var count = 0L;
+        var sizeBytes = 0L;
         await foreach (var page in reader.ReadPagesAsync(GetKeys(kind, id), 1, default).AnyContext())
         {
             count += kind == 'e' ? page.Sum(entry => EventRecord.TryDecode(entry, out _)?.Events.Count ?? 0) : page.Count;

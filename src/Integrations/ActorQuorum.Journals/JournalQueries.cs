@@ -73,7 +73,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var (id, events) = (KeyName.Of(persistenceId), new EventReader(_reader, keys));
+        var id = KeyName.Of(persistenceId);
+        var events = new EventReader(_reader, keys);
 
         // The state from earlier passes of the loop. A change reveals a restore (lastSeenOffset), an erasure (incarnation) or a rollback
         // (knownRollback and knownHead).
@@ -118,7 +119,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByTagAsync(
         string? tag, long offset, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var (index, checkedEra) = (Lookup.GetIndex(tag), 0L);
+        var index = Lookup.GetIndex(tag);
+        var checkedEra = 0L;
         IndexCursor? cursor = null;
 
         // "offset" follows the last returned event, while "scannedOffset" follows the index, including entries that were filtered out.

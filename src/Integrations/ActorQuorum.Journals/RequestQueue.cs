@@ -91,7 +91,8 @@ internal sealed class RequestQueue
         {
             lock (_gate)
             {
-                (_running, _runningBytes) = (_running - 1, _runningBytes - waiter.SizeBytes);
+                _running = _running - 1;
+                _runningBytes = _runningBytes - waiter.SizeBytes;
                 StartNext();
             }
         }
@@ -104,7 +105,11 @@ internal sealed class RequestQueue
             _wasUrgent = _others.Count == 0 || (_urgent.Count > 0 && !_wasUrgent);
             var next = (_wasUrgent ? _urgent : _others).Dequeue();
             _waitingBytes -= next.SizeBytes;
-            if (next.TrySetResult()) (_running, _runningBytes) = (_running + 1, _runningBytes + next.SizeBytes);
+            if (next.TrySetResult())
+            {
+                _running = _running + 1;
+                _runningBytes = _runningBytes + next.SizeBytes;
+            }
         }
     }
 

@@ -32,7 +32,8 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
         var timestamp = new DateTime(reader.Number(), (DateTimeKind)reader.Number());
         var payload = new Payload((int)reader.Number(), reader.Text(), reader.Bytes().ToArray());
         var manifest = new SnapshotManifest(timestamp, payload);
-        if (reader.Number() is var bytes and > 0) manifest = manifest with { Upload = reader.Id(), ChunkedBytes = checked((int)bytes) };
+        var bytes = reader.Number();
+        if (bytes > 0) manifest = manifest with { Upload = reader.Id(), ChunkedBytes = checked((int)bytes) };
         if (reader.IsAtEnd) return manifest;
         manifest = manifest with
         {

@@ -177,7 +177,9 @@ public sealed class SimulationRun
         changes?.Stop();
         upgrade?.Finish();
         nemesis.Stop();
-        (Cluster.Network.SnapshotCutPerThousand, Cluster.Network.CorruptedPerThousand, Cluster.Network.MisreadPerThousand) = (0, 0, 0);
+        Cluster.Network.SnapshotCutPerThousand = 0;
+        Cluster.Network.CorruptedPerThousand = 0;
+        Cluster.Network.MisreadPerThousand = 0;
         RequireRecovery(windows);
         Programs.Host.ThrowIfRanOnOtherThread();
         RequireLinearizable(cancellationToken);
@@ -257,7 +259,10 @@ public sealed class SimulationRun
     /// Whether all members have reached the current feature level (the cluster version), or cannot reach it because a member is not
     /// running.
     /// </summary>
-    private bool HasFinalFeatureLevel() => Cluster.Leader is { } leader && Cluster.Members is var running
+    private bool HasFinalFeatureLevel() => Cluster.Leader is { } leader
+        && (Cluster.Members.Count < leader.Core.Membership.Members.Length
+            || Cluster.Members.All(node => node.Level == FeatureLevel.Current));
+leader && Cluster.Members is var running
         && (running.Count < leader.Core.Membership.Members.Length || running.All(node => node.Level == FeatureLevel.Current));
 
     /// <summary>The liveness phase: waits for the cluster to recover, then checks that all members have the same state.</summary>

@@ -48,7 +48,9 @@ internal static class GiveUpCommand
     /// </summary>
     private static async Task RunAsync(EtcdClient etcd, GiveUpRequest request, TimeSpan timeout, OutputFormat format)
     {
-        var (isListing, found, failures) = (!request.All && request.Keys.Count == 0, new List<string>(), new List<string>());
+        var isListing = !request.All && request.Keys.Count == 0;
+        var found = new List<string>();
+        var failures = new List<string>();
         foreach (var endpoint in etcd.Endpoints.TakeWhile(_ => found.Count == 0))
         {
             try

@@ -24,7 +24,8 @@ internal static class MirrorCommand
             + "mirror runs until you press Ctrl-C, and resumes when you run the same command again.",
             "aq mirror --from 10.0.0.1:2379 --to 10.0.1.1:2391",
             "aq mirror --from 10.0.0.1:2379 --to 10.0.1.1:2391 --finish");
-        var (from, to) = (new SideOptions(command, "--from", "source"), new SideOptions(command, "--to", "target"));
+        var from = new SideOptions(command, "--from", "source");
+        var to = new SideOptions(command, "--to", "target");
         var file = Add(command, "--state", "FILE", "The file that records the progress [default: mirror.state].");
         var finish = new Option<bool>("--finish")
         {

@@ -113,7 +113,8 @@ internal static class SnapshotExportCommand
     /// </summary>
     private static void Write(BackupFile backup, string path, string temporaryFolder, Dictionary<string, string> passwords)
     {
-        var (view, runs) = (backup.Store.View, 0);
+        var view = backup.Store.View;
+        var runs = 0;
         using var file = new AtomicFile(path, Path.Combine(temporaryFolder, "db"));
         using (var sort = new ChangeSort(() => CreateTemporaryFile(Path.Combine(temporaryFolder, $"{runs++}")), MemoryBytes))
         {

@@ -87,7 +87,8 @@ internal sealed class SnapshotRestoreCommand
 
     private NodeOptions LoadOptions(ParseResult parsed)
     {
-        var (flag, sources) = (_etcd.FindGiven(parsed), _configuration.GetSources(parsed));
+        var flag = _etcd.FindGiven(parsed);
+        var sources = _configuration.GetSources(parsed);
         if (flag is not null && sources.Files.Count > 0)
             throw CommandFailedException.Usage($"{flag} and --config both describe the cluster. Use only one of them.");
         var isConfigured = IsConfigured(parsed);
@@ -101,7 +102,8 @@ internal sealed class SnapshotRestoreCommand
 
     private int Restore(ParseResult parsed)
     {
-        var (path, configured) = (parsed.GetRequiredValue(_file), LoadOptions(parsed));
+        var path = parsed.GetRequiredValue(_file);
+        var configured = LoadOptions(parsed);
         var options = parsed.GetValue(_directory) is { Length: > 0 } directory ? configured with { DataDirectory = directory } : configured;
         if (OperatingSystem.IsWindows() && WindowsNames.FindProblem(options.DataDirectory) is { } problem)
             throw CommandFailedException.Usage($"{options.DataDirectory} {problem}.");
@@ -139,8 +141,12 @@ internal sealed class SnapshotRestoreCommand
     }
 
     /// <summary>Whether an ActorQuorum configuration describes the new cluster, rather than etcdutl's flags or their defaults.</summary>
-    private bool IsConfigured(ParseResult parsed) => _etcd.FindGiven(parsed) is null
-        && _configuration.GetSources(parsed) is var sources && (sources.Files.Count > 0 || EtcdRestoreFlags.NamesNodeOrCluster(sources));
+    private bool IsConfigured(ParseResult parsed)
+    {
+        if (_etcd.FindGiven(parsed) is not null) return false;
+        var sources = _configuration.GetSources(parsed);
+        return sources.Files.Count > 0 || EtcdRestoreFlags.NamesNodeOrCluster(sources);
+    }
 
     private void PrintStartCommand(ParseResult parsed, NodeOptions options)
     {

@@ -36,7 +36,8 @@ internal static class ElectCommand
         };
         return command.WithClient(async (parsed, client) =>
         {
-            var (keys, election) = (namespaceOption.GetValue(parsed), parsed.GetRequiredValue(name));
+            var keys = namespaceOption.GetValue(parsed);
+            var election = parsed.GetRequiredValue(name);
             var output = new KeyOutput(client.Format, keys);
             if (parsed.GetValue(value) is not { } proposal)
             {

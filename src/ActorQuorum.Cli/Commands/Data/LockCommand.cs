@@ -34,7 +34,8 @@ internal static class LockCommand
         };
         return command.WithClient(async (parsed, client) =>
         {
-            var (keys, lockName) = (namespaceOption.GetValue(parsed), parsed.GetRequiredValue(name));
+            var keys = namespaceOption.GetValue(parsed);
+            var lockName = parsed.GetRequiredValue(name);
             await using var lockSession = session.Create(parsed, client.Options, $"the lock {lockName}");
             var key = await lockSession.AcquireAsync(keys, lockName, wait.GetValue(parsed));
             if (key is null) return ExitCode.Failed;

@@ -64,9 +64,9 @@ internal static class JournalClusterCommands
         var options = new JournalOptions(OutputFormat.Table)
         {
             WarnsIfEmpty = true,
-            FindCluster = parsed => parsed.GetRequiredValue(name) is not JournalMap.FirstClusterName and var added
-                ? (added, GetEndpoints(parsed))
-                : null,
+            FindCluster = parsed => parsed.GetRequiredValue(name) == JournalMap.FirstClusterName
+                ? null
+                : (parsed.GetRequiredValue(name), GetEndpoints(parsed)),
         };
         return options.Attach(command, async (parsed, journal) =>
         {
@@ -162,7 +162,8 @@ internal static class JournalClusterCommands
     /// </summary>
     private static void RequireNewName(JournalMap? map, string name, string[] endpoints)
     {
-        var recorded = map?.Find(name) is >= 0 and var number ? map.Clusters[number].Endpoints : "";
+        var index = map?.Find(name) ?? -1;
+        var recorded = index >= 0 ? map!.Clusters[index].Endpoints : "";
         if (recorded.Length == 0 || recorded.Split(',').Intersect(endpoints).Any()) return;
         throw CommandFailedException.Usage($"the journal has a cluster '{name}' at {recorded}. Choose another name.");
     }

@@ -107,7 +107,8 @@ internal static class JournalCommand
             // Each letter is the key segment under which that kind of data is stored. Only the first two kinds are stored per persistence
             // ID.
             (char Kind, string Name)[] parts = [('e', "events"), ('s', "snapshots"), ('a', "index keys"), ('t', "tag keys"), ('n', "ids")];
-            var (persistenceId, rows) = (parsed.GetValue(id), new List<(string Name, long Count, long Bytes)>());
+            var persistenceId = parsed.GetValue(id);
+            var rows = new List<(string Name, long Count, long Bytes)>();
             if (persistenceId is not null && await journal.Browser.SummarizeAsync(persistenceId) is { Highest: 0, Snapshots: 0 })
             {
                 throw new CommandFailedException(
@@ -171,7 +172,10 @@ internal static class JournalCommand
         /// </summary>
         public async Task<long> WriteAsync(ParseResult parsed, Journal journal, Stream stream, bool isLive, bool isExact)
         {
-            var (id, tag, start, last) = (parsed.GetValue(_id), parsed.GetValue(_tag), parsed.GetValue(_after), parsed.GetValue(_last));
+            var id = parsed.GetValue(_id);
+            var tag = parsed.GetValue(_tag);
+            var start = parsed.GetValue(_after);
+            var last = parsed.GetValue(_last);
             long? after = long.TryParse(start, CultureInfo.InvariantCulture, out var number) ? number : null;
             var position = after is null && start is not null ? JournalPosition.Parse(start) : JournalPosition.After(after ?? 0);
             var usageError = id is not null && tag is not null ? "Pass a persistence ID or --tag, but not both."
@@ -187,7 +191,8 @@ internal static class JournalCommand
 
             // For a persistence ID, translate --last into the sequence number to start after.
             after ??= highest - last;
-            var (queries, count) = (journal.Query(isLive), 0L);
+            var queries = journal.Query(isLive);
+            var count = 0L;
             var output = new EventOutput(stream, isExact ? OutputFormat.Json : journal.Format, hasOffsets: id is null, isExact);
             var pages = id is not null ? queries.ByPersistenceIdAsync(id, Math.Min(after ?? 0, long.MaxValue - 1) + 1, long.MaxValue)
                 : last is { } wanted ? queries.FromEndAsync(tag, wanted)

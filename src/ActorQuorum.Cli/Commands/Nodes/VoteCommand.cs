@@ -194,7 +194,9 @@ internal static class VoteCommand
     /// <summary>Returns Akka's settings for TLS, or null without certificates.</summary>
     private static Config? CreateTlsConfig(ParseResult parsed)
     {
-        var (authority, certificate, key) = (parsed.GetValue(CaCertificate), parsed.GetValue(Certificate), parsed.GetValue(Key));
+        var authority = parsed.GetValue(CaCertificate);
+        var certificate = parsed.GetValue(Certificate);
+        var key = parsed.GetValue(Key);
         if (authority is null && certificate is null && key is null) return null;
         if (authority is null || certificate is null)
             throw CommandFailedException.Usage("TLS needs both --cacert and --cert.");

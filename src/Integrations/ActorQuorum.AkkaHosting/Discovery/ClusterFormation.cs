@@ -36,8 +36,11 @@ internal sealed class ClusterFormation : IExtension
 
     public ClusterFormation(ExtendedActorSystem system, TimeSpan timeToLive)
     {
-        (_cluster, _store, _timeToLive) = (Cluster.Get(system), QuorumSetup.GetStore(system), timeToLive);
-        (_keys, _joinDelay) = (new(_store, _cluster.SelfAddress), new(_cluster));
+        _cluster = Cluster.Get(system);
+        _store = QuorumSetup.GetStore(system);
+        _timeToLive = timeToLive;
+        _keys = new(_store, _cluster.SelfAddress);
+        _joinDelay = new(_cluster);
 
         var shutdown = CoordinatedShutdown.Get(system);
         shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "quorum-stop-joining", () =>

@@ -30,14 +30,16 @@ internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinDelay jo
     /// <exception cref="QuorumException">The store did not respond.</exception>
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
-        var (requests, askedAt) = (0, 0L);
+        var requests = 0;
+        var askedAt = 0L;
         while (!HasJoined)
         {
             var (_, contacts) = await keys.ReadAsync(cancellationToken).ConfigureAwait(false);
             if (contacts.Length == 0 || HasJoined) return;
             if (requests == 0 || TimeProvider.System.GetElapsedTime(askedAt) > s_timePerContact)
             {
-                (Contact, askedAt) = (contacts[requests++ % contacts.Length], TimeProvider.System.GetTimestamp());
+                Contact = contacts[requests++ % contacts.Length];
+                askedAt = TimeProvider.System.GetTimestamp();
                 cluster.Join(Contact.Address);
             }
 

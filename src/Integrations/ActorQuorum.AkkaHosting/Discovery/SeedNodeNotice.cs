@@ -22,7 +22,8 @@ internal sealed class SeedNodeNotice : LoggerFactoryLogger
         var filters = builder.Setups.OfType<LogFilterSetup>().LastOrDefault()?.Filters ?? [];
         builder.AddSetup(new LogFilterBuilder().AddRange(filters).ExcludeMessageContaining(Text).Build());
         var loggers = builder.Configuration.HasValue ? builder.Configuration.Value.GetStringList("akka.loggers", []) : [];
-        var (original, own) = (typeof(LoggerFactoryLogger).AssemblyQualifiedName!, typeof(SeedNodeNotice).AssemblyQualifiedName!);
+        var original = typeof(LoggerFactoryLogger).AssemblyQualifiedName!;
+        var own = typeof(SeedNodeNotice).AssemblyQualifiedName!;
         if (!loggers.Contains(original)) return;
         var names = loggers.Select(name => (name == original ? own : name).ToHocon());
         builder.AddHocon($"akka.loggers = [{string.Join(", ", names)}]", HoconAddMode.Prepend);

@@ -24,7 +24,8 @@ internal static class TimeToLiveSetting
         if (section is null || !section.HasPath(Name)) return fallback;
         try
         {
-            if (section.GetTimeSpan(Name) is var value && value >= s_min && value <= s_max) return value;
+            var value = section.GetTimeSpan(Name);
+            if (value >= s_min && value <= s_max) return value;
         }
         catch (Exception error) when (error is FormatException or OverflowException or ArgumentException)
         {

@@ -40,7 +40,8 @@ internal sealed class GatedQueue(IMessageQueue inner, MessageGate gate, ActorCel
         {
             // When the lease is lost, Akka's singleton manager sends its singleton a termination message. Deliver it despite the closed
             // gate, and stop the actor. The mailbox processes the stop right after this message.
-            (envelope, _terminationMessage) = (last.Value, null);
+            envelope = last.Value;
+            _terminationMessage = null;
             actor.Stop();
             return true;
         }

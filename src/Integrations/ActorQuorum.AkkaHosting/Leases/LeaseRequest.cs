@@ -99,7 +99,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     {
         await Task.Delay(s_firstLookupDelay, _time, cancellationToken).AnyContext();
         var previousHolder = await FindHolderAsync(cancellationToken).AnyContext();
-        var (term, renewals) = (locks.Term, 0);
+        var term = locks.Term;
+        var renewals = 0;
         while (true)
         {
             // The store may serve these lookups but fail every write, so that the lock is never granted. Time out if the lock stays free
@@ -111,7 +112,11 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             if (holder is null && previousHolder is null) return false;
 
             // Within one term, a remaining time that has not decreased means that the holder has renewed its lease.
-            if (locks.Term != term) (term, renewals) = (locks.Term, 0);
+            if (locks.Term != term)
+            {
+                term = locks.Term;
+                renewals = 0;
+            }
 
             else if (holder?.Remaining >= previousHolder?.Remaining) renewals++;
 

@@ -122,7 +122,8 @@ public sealed class QuorumLease : Lease
                 gates!.Add(_messageGate.Owner.Path, _messageGate);
             }
 
-            (_onLost, _acquiredAt) = (onLost, _time.GetTimestamp());
+            _onLost = onLost;
+            _acquiredAt = _time.GetTimestamp();
             return true;
         }
         finally
@@ -168,7 +169,9 @@ public sealed class QuorumLease : Lease
     private async Task ReportLossAsync(QuorumLock lostLock)
     {
         await _mutex.WaitAsync().AnyContext();
-        var (isOurs, onLost, pause) = (_heldLock == lostLock, _onLost, s_lossNotificationDelay - _time.GetElapsedTime(_acquiredAt));
+        var isOurs = _heldLock == lostLock;
+        var onLost = _onLost;
+        var pause = s_lossNotificationDelay - _time.GetElapsedTime(_acquiredAt);
         _mutex.Release();
         if (!isOurs) return;
         if (pause > TimeSpan.Zero) await Task.Delay(pause, _time).AnyContext();
@@ -188,7 +191,8 @@ public sealed class QuorumLease : Lease
             }
 
             var heldLock = _heldLock;
-            (_heldLock, _messageGate) = (null, null);
+            _heldLock = null;
+            _messageGate = null;
             if (heldLock is null) return true;
             using var timeout = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout, _time);
             await heldLock.ReleaseAsync(timeout.Token).AnyContext();

@@ -19,8 +19,11 @@ internal sealed class RemovedMembers
     private readonly List<Decision> _decisions;
     private readonly HashSet<string> _members;
 
-    private RemovedMembers(List<Decision> decisions) =>
-        (_decisions, _members) = (decisions, [.. decisions.SelectMany(decision => decision.Members)]);
+    private RemovedMembers(List<Decision> decisions)
+    {
+        _decisions = decisions;
+        _members = [.. decisions.SelectMany(decision => decision.Members)];
+    }
 
     public static RemovedMembers None { get; } = new([]);
 

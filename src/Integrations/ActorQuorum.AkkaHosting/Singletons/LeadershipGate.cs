@@ -28,8 +28,14 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
 
     // In a single-member cluster, SuccessorWorkDelay is zero and the gate has no time limit (long.MaxValue). Adding a second member makes
     // the delay positive, which closes the gate until the next confirmation.
-    public override bool IsOpen => Volatile.Read(ref _openUntil) is var until
-        && (until == long.MaxValue ? node.SuccessorWorkDelay == TimeSpan.Zero : time.GetTimestamp() < until);
+    public override bool IsOpen
+    {
+        get
+        {
+            var until = Volatile.Read(ref _openUntil);
+            return until == long.MaxValue ? node.SuccessorWorkDelay == TimeSpan.Zero : time.GetTimestamp() < until;
+        }
+    }
 
     public override void WakeWhenOpen(GatedQueue queue)
     {
@@ -40,7 +46,8 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
     /// <returns>Whether the gate is open.</returns>
     public async Task<bool> ConfirmAsync(CancellationToken cancellationToken)
     {
-        var (sentAt, delay) = (time.GetTimestamp(), node.SuccessorWorkDelay);
+        var sentAt = time.GetTimestamp();
+        var delay = node.SuccessorWorkDelay;
         try
         {
             if (delay > TimeSpan.Zero) await node.Store.GetAsync(key, Consistency.Linearizable, cancellationToken).AnyContext();

@@ -29,7 +29,8 @@ internal sealed class SingletonHost : IExtension
 
     private SingletonHost(ActorSystem system)
     {
-        (_system, _node) = (system, QuorumSetup.GetSingletonNode(system));
+        _system = system;
+        _node = QuorumSetup.GetSingletonNode(system);
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceStop, "quorum-singletons", async () =>
         {
             await StopOnceAsync().AnyContext();

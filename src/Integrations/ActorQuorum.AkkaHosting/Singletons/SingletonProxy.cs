@@ -23,7 +23,11 @@ internal sealed class SingletonProxy : UntypedActor
     private NodeRole? _role;
     private IActorRef? _singleton;
 
-    public SingletonProxy(QuorumNode node, string name) => (_node, _key) = (node, SingletonLocation.GetKey(Context.System.Name, name));
+    public SingletonProxy(QuorumNode node, string name)
+    {
+        _node = node;
+        _key = SingletonLocation.GetKey(Context.System.Name, name);
+    }
 
     protected override void PreStart()
     {

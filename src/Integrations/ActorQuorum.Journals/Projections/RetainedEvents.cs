@@ -132,8 +132,9 @@ internal sealed class RetainedEvents(JournalClusterClient cluster, string name)
         var last = await FindLastAsync(id, cancellationToken).AnyContext();
         try
         {
-            return last > 0 && (await ProjectionRegistration.ReadAsync(cluster, name, cancellationToken).AnyContext()).Subscription.Needs(
-                id, last);
+            if (last == 0) return false;
+            var registration = await ProjectionRegistration.ReadAsync(cluster, name, cancellationToken).AnyContext();
+            return registration.Subscription.Needs(id, last);
         }
         catch (InvalidDataException)
         {

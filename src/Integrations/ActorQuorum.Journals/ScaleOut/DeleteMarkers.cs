@@ -119,8 +119,8 @@ internal static class DeleteMarkers
 
         // Search the older clusters that can hold the ID's events, but in which the snapshot store no longer looks for its snapshots.
         var withEvents = location.Topology.GetOwnerHistory(id).Select(cluster => cluster.Name);
-        foreach (var former in topology.Clusters.TakeWhile(cluster => cluster != owner).Except(consulted).IntersectBy(
-            withEvents, cluster => cluster.Name))
+        var ignored = topology.Clusters.TakeWhile(cluster => cluster != owner).Except(consulted);
+        foreach (var former in ignored.IntersectBy(withEvents, cluster => cluster.Name))
         {
             var hidden = await new StoreReader(former.UrgentStore).FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken)
                 .AnyContext();

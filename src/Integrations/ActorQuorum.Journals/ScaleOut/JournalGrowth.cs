@@ -107,9 +107,12 @@ internal sealed class JournalGrowth(JournalRouter router)
             throw Reject($"the endpoints of a cluster can have at most {JournalMap.MaxEndpointsLength} characters. Pass fewer");
     }
 
-    private static int FindCluster(JournalMap map, string name) => map.Find(name) is >= 0 and var number
-        ? number
-        : throw Reject($"the journal has no cluster '{name}', only {string.Join(", ", map.Clusters.Select(entry => $"'{entry.Name}'"))}");
+    private static int FindCluster(JournalMap map, string name)
+    {
+        var index = map.Find(name);
+        if (index >= 0) return index;
+        throw Reject($"the journal has no cluster '{name}', only {string.Join(", ", map.Clusters.Select(entry => $"'{entry.Name}'"))}");
+    }
 
     /// <summary>Returns a random ID for a cluster. Setting the lowest bit keeps it from being zero, which stands for no ID.</summary>
     private static long NewId() => (long)(Scheduler.NewId() | 1);
@@ -137,7 +140,8 @@ internal sealed class JournalGrowth(JournalRouter router)
         // command.
         if (assignment is null && hasData) throw ClusterErrors.ForeignData(added);
         if (assignment is not null && assignment.JournalId != map.JournalId) throw ClusterErrors.OtherJournal(added);
-        if (assignment is not null && map.Find(assignment.Id) is >= 0 and var known)
+        var known = assignment is null ? -1 : map.Find(assignment.Id);
+        if (known >= 0)
             throw Reject($"the endpoints of '{newCluster.Name}' lead to cluster '{map.Clusters[known].Name}'. Start a new cluster for it");
         if (stored is null)
         {

@@ -26,8 +26,8 @@ internal static class JournalSeparation
         CancellationToken cancellationToken)
     {
         // Create a client for this one cluster. Its name is a placeholder, and its ID (zero) and endpoints are not needed.
-        var cluster = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["restored"] = store }), keys).Open(
-            new(0, "restored", ""));
+        var router = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["restored"] = store }), keys);
+        var cluster = router.Open(new(0, "restored", ""));
 
         // A cluster without a slice assignment belongs to no multi-cluster journal, so there is nothing to detach.
         var assignment = cluster.FindAssignment(await cluster.ReadAssignmentAsync(cancellationToken, store).AnyContext());

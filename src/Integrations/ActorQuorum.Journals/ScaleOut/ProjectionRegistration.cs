@@ -318,10 +318,20 @@ internal sealed record ProjectionRegistration(JournalClusterClient Cluster, stri
             reader.Number();
         }
 
-        registration = reader.IsAtEnd
-            ? registration with { HasQuery = registration is not { OffsetsRaftClusterId: 0, StopReason: not StopReason.Removed,
-                Subscription.Tag: null } }
-            : registration with { HasQuery = reader.Number() != 0, Version = (int)reader.Number(), HandlesErasuresSince = reader.Number() };
+        if (reader.IsAtEnd)
+        {
+            // The query is known, unless an operator has positioned a projection that no application has reported on.
+            var isUnreported = registration is { OffsetsRaftClusterId: 0, StopReason: not StopReason.Removed, Subscription.Tag: null };
+            registration = registration with { HasQuery = !isUnreported };
+        }
+        else
+        {
+            registration = registration with
+            {
+                HasQuery = reader.Number() != 0, Version = (int)reader.Number(), HandlesErasuresSince = reader.Number(),
+            };
+        }
+
         var negated = skipped.Where(offset => offset < 0).Select(offset => -offset).ToList();
         var markers = negated.Where(number => number >= ErasedInFlightEvent.MinCode).Select(code => new ErasedInFlightEvent(code));
         return registration with

@@ -48,8 +48,8 @@ internal static class RestoredCopyGuard
 
         // The slice assignment records the Raft cluster ID, which a restore changes.
         var assignment = cluster.FindAssignment(found);
-        return assignment?.RaftId == cluster.GetRaftClusterId(found) && !await cluster.Replacement.IsReplacedAsync(
-            assignment, cancellationToken).AnyContext();
+        return assignment?.RaftId == cluster.GetRaftClusterId(found)
+            && !await cluster.Replacement.IsReplacedAsync(assignment, cancellationToken).AnyContext();
     }
 
     /// <summary>

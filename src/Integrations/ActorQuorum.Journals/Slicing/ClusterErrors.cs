@@ -18,10 +18,12 @@ internal static class ClusterErrors
             cluster, $"belongs to another journal with the key prefix '{cluster.Keys.Prefix}'. Check its endpoints. "
             + "After `aq journal restore`, restart this application");
 
-    public static QuorumException Swapped(JournalClusterClient cluster, JournalMap map, JournalShare found) => Reject(
-        cluster, map.Find(found.Id) is >= 0 and var other
-            ? $"is swapped: its endpoints lead to cluster '{map.Clusters[other].Name}'. Correct the setup"
-            : "is swapped: its endpoints lead to a cluster that was never added. Correct the setup");
+    public static QuorumException Swapped(JournalClusterClient cluster, JournalMap map, JournalShare found)
+    {
+        var index = map.Find(found.Id);
+        var actual = index >= 0 ? $"cluster '{map.Clusters[index].Name}'" : "a cluster that was never added";
+        return Reject(cluster, $"is swapped: its endpoints lead to {actual}. Correct the setup");
+    }
 
     public static QuorumException Restored(JournalClusterClient cluster) => Reject(
         cluster, $"was restored, recovered or copied, and can lack events. "

@@ -103,9 +103,9 @@ internal sealed class MultiClusterSnapshots(JournalRouter router, int chunkBytes
         Guid? incomplete = null;
         for (var attempt = 0; attempt < MaxLoadAttempts; attempt++)
         {
-            if (await FindAsync(
-                topology, id, criteria, cancellationToken).AnyContext() is not var (cluster, sequenceNr, createdAt, _, manifest))
-                return null;
+            var listed = await FindAsync(topology, id, criteria, cancellationToken).AnyContext();
+            if (listed is null) return null;
+            var (cluster, sequenceNr, createdAt, _, manifest) = listed;
             if (await Open(cluster).ReadPayloadAsync(manifest, isUrgent: true, cancellationToken).AnyContext() is { } payload)
                 return (ToKnown(topology.Clusters.IndexOf(cluster), sequenceNr, createdAt, manifest), payload);
 

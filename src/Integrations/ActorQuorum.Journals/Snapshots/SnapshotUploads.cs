@@ -30,7 +30,8 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
     /// <summary>Writes all chunks, and returns the revision of the marker.</summary>
     public async Task<long> WriteAsync(KeyName id, Guid upload, byte[] bytes, Compare[] conditions, CancellationToken cancellationToken)
     {
-        var (key, value) = (keys.Upload(id), new PackedWriter().Bytes(upload.ToByteArray(bigEndian: true)).ToValue());
+        var key = keys.Upload(id);
+        var value = new PackedWriter().Bytes(upload.ToByteArray(bigEndian: true)).ToValue();
         if ((await _reader.GetAsync(key, cancellationToken).AnyContext()).Entry is { } unfinished)
             await DiscardAsync(unfinished, cancellationToken).AnyContext();
 
@@ -57,7 +58,8 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
     /// <summary>Returns the bytes of a large snapshot, or null if chunks are missing.</summary>
     public async Task<byte[]?> ReadAsync(StoreReader loader, Guid upload, int sizeBytes, CancellationToken cancellationToken)
     {
-        var (bytes, length) = (new byte[sizeBytes], 0);
+        var bytes = new byte[sizeBytes];
+        var length = 0;
         await foreach (var page in loader.ReadPagesAsync(keys.Chunks(upload), 1, cancellationToken).AnyContext())
         {
             foreach (var chunk in page)

@@ -28,10 +28,12 @@ internal sealed class WriteBatcher(RecordCommitter committer)
     public static List<RecordWrite> TakeBatch(Queue<RecordWrite> waiting)
     {
         List<RecordWrite> batch = [];
-        var (keys, bytes) = (0, 0L);
+        var keys = 0;
+        var bytes = 0L;
         while (batch.Count < AppendBatch.MaxRecords && waiting.TryPeek(out var next))
         {
-            (keys, bytes) = (keys + next.OperationCount, bytes + next.SizeBytes);
+            keys = keys + next.OperationCount;
+            bytes = bytes + next.SizeBytes;
             if (batch.Count > 0 && (keys > AppendBatch.MaxKeys || bytes > MaxBatchBytes)) break;
             batch.Add(waiting.Dequeue());
         }

@@ -27,7 +27,10 @@ public sealed class SimulatedSystem
 
     internal SimulatedSystem(ActorSimulation simulation, string name, long number, Action<ActorSystem> start, Config? config)
     {
-        (_simulation, Name, _number, _start) = (simulation, name, number, start);
+        _simulation = simulation;
+        Name = name;
+        _number = number;
+        _start = start;
         _settings = config is null ? s_defaultSettings : SimulatedProcess.CreateSetup(s_overrides, config);
         _clock = new(simulation.Core);
     }

@@ -34,7 +34,9 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
         // Each lease has its own key, because an earlier put with an unknown outcome can still take effect.
         _key = $"{KeyPrefix}{_leaseId}";
-        (_ttlSeconds, _isKeyWritten, _validUntil) = (MinTtlSeconds + Random.Below(TtlChoices), false, default);
+        _ttlSeconds = MinTtlSeconds + Random.Below(TtlChoices);
+        _isKeyWritten = false;
+        _validUntil = default;
         var sentAt = Cluster.Now;
         Send(node => Cluster.GrantLease(node, _leaseId, _ttlSeconds, TimeoutSeconds), granted =>
         {

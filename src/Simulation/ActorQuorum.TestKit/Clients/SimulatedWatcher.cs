@@ -44,7 +44,9 @@ internal sealed class SimulatedWatcher
 
     public SimulatedWatcher(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed)
     {
-        (_cluster, _random, _committed) = (cluster, random, committed);
+        _cluster = cluster;
+        _random = random;
+        _committed = committed;
         var (key, end) = s_ranges[random.Below(s_ranges.Length)];
         _options = new(new(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(end)))
         {
@@ -58,7 +60,9 @@ internal sealed class SimulatedWatcher
     /// <summary>Makes the watcher read quickly and stay on one member, which must then deliver all remaining changes.</summary>
     public void StartCatchingUp()
     {
-        (_isCatchingUp, _maxDelay, _reconnectAt) = (true, TimeSpan.FromMilliseconds(1), TimeSpan.Zero);
+        _isCatchingUp = true;
+        _maxDelay = TimeSpan.FromMilliseconds(1);
+        _reconnectAt = TimeSpan.Zero;
     }
 
     public void Start() => _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_checkInterval), CheckConnection);
@@ -77,7 +81,8 @@ internal sealed class SimulatedWatcher
         var nodes = _isCatchingUp ? _cluster.Members : _cluster.Nodes;
         var node = nodes[(int)_random.Below(nodes.Count)];
         if (!node.IsRunning) return;
-        (_node, _actors) = (node, node.Actors);
+        _node = node;
+        _actors = node.Actors;
         _reconnectAt = _isCatchingUp ? TimeSpan.MaxValue : _cluster.Now + _random.Between(s_checkInterval, s_maxConnectionTime);
         Watch? watch = null;
         watch = _watch = node.Watches.Open(_options, _nextRevision, () => ReadLater(watch!));
@@ -180,7 +185,8 @@ internal sealed class SimulatedWatcher
     private void Verify(KeyVersion change, Watch watch)
     {
         var expected = FindUndelivered(long.MaxValue);
-        var (value, previous) = (change.IsLive ? Encoding.UTF8.GetString(change.Value.Span) : null, watch.GetPrevious(change));
+        var value = change.IsLive ? Encoding.UTF8.GetString(change.Value.Span) : null;
+        var previous = watch.GetPrevious(change);
         var actual = new CommittedChange(
             change.ModRevision, Encoding.UTF8.GetString(change.Key), value,
             previous is null ? expected?.Previous : Encoding.UTF8.GetString(previous.Value.Span));

@@ -29,7 +29,8 @@ internal static class MemoryCorruption
         var node = store.Index.Current.Node;
         while (node is IndexBranch branch) node = branch.Children[branch.Search(bytes)].Node;
         ref var slot = ref ((IndexLeaf)node).Slots[((IndexLeaf)node).Search(bytes)];
-        var (intact, value) = (slot.Newest, slot.Newest.Value.ToArray());
+        var intact = slot.Newest;
+        var value = slot.Newest.Value.ToArray();
         value[0] ^= 1;
         slot.Newest = KeyVersion.Restored(slot.Key, intact.ModRevision, intact.CreateRevision, intact.Version, value, intact.Lease);
         if (intact.Older is { } older) slot.Newest.LinkOlder(older);

@@ -20,7 +20,11 @@ internal sealed class SimulatedMachine(Simulation simulation)
     public TimeSpan WallClockError
     {
         get => Clock.WallClockError;
-        set => (Clock.WallClockError, HasChangedWallClock) = (value, true);
+        set
+        {
+            Clock.WallClockError = value;
+            HasChangedWallClock = true;
+        }
     }
 
     /// <summary>

@@ -49,7 +49,9 @@ public sealed partial class SimulatedNode
         _invariants.Wiped(this);
         using (var offlineStore = OfflineNodeStore.Open(Disk, _options)) offlineStore.Reset(Machine.NewIncarnation);
         RecordedLog = null;
-        (_era, _indexBeforeRollback, IsOnOldCopy) = (_era + 1, 0, false);
+        _era = _era + 1;
+        _indexBeforeRollback = 0;
+        IsOnOldCopy = false;
     }
 
     /// <summary>
@@ -72,7 +74,9 @@ public sealed partial class SimulatedNode
         var lastIndex = DurableIndex;
         WipeDisk();
         Disk = SimulatedDisk.Restore(_simulation.Random.Next(), copy.Files);
-        (_era, _indexBeforeRollback, IsOnOldCopy) = (copy.Era, lastIndex, true);
+        _era = copy.Era;
+        _indexBeforeRollback = lastIndex;
+        IsOnOldCopy = true;
     }
 
     /// <summary>Restores a backup on a new disk, and returns the node of the new cluster. This node is left with an empty disk.</summary>
@@ -93,7 +97,10 @@ public sealed partial class SimulatedNode
     {
         var original = OriginalNode ?? throw new InvalidOperationException($"{Name} has not left its cluster");
         original.Machine.RecordIncarnation(Machine.HighestIncarnation);
-        (original.Disk, original._era, original.SoloNode, original.IsOutOfService) = (Disk, _era, null, false);
+        original.Disk = Disk;
+        original._era = _era;
+        original.SoloNode = null;
+        original.IsOutOfService = false;
         return original;
     }
 
@@ -130,7 +137,8 @@ public sealed partial class SimulatedNode
         if (Machine.HasChangedWallClock) soloNode.Machine.WallClockError = Machine.WallClockError;
         soloCluster.Add(soloNode);
         WipeDisk();
-        (SoloNode, IsOutOfService) = (soloNode, true);
+        SoloNode = soloNode;
+        IsOutOfService = true;
         return soloNode;
     }
 
@@ -140,7 +148,8 @@ public sealed partial class SimulatedNode
         using var storage = LiveStorage.Open(
             Disk, directory, _options.Log, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)), isOwner: false);
         using var log = storage.Log;
-        (baseIndex, term) = (storage.Durable.Base.Index, storage.Durable.State.Term);
+        baseIndex = storage.Durable.Base.Index;
+        term = storage.Durable.State.Term;
         return [.. storage.ReadEntries(baseIndex)];
     }
 }

@@ -144,7 +144,8 @@ public sealed class SimulatedRequest
     {
         if (Error is not null) return;
         Core.Invariant.Check(_result is null, "a request was answered and failed");
-        (Error, Message) = (error, message);
+        Error = error;
+        Message = message;
         Completed?.Invoke();
     }
 

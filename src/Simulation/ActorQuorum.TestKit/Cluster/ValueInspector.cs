@@ -70,7 +70,8 @@ internal sealed class ValueInspector(SimulatedNode node)
         if (snapshot?.References is not { } references) return null;
         using var values = Open();
         using var file = new SnapshotReader(node.Disk.OpenRead(snapshot.Path), snapshot.Path, withHash: false);
-        var (reader, found) = (new ReferenceReader(file, values), (long?)null);
+        var reader = new ReferenceReader(file, values);
+        var found = (long?)null;
         if ((references.Keys as SSTableManifest)?.Runs.Files.FirstOrDefault(IsCorrupt) is { } index)
             return ValueFiles.ToLocation(index.File.Number, 0);
         foreach (var reference in ReadReferences(reader, references))

@@ -93,7 +93,12 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     public void Flush()
     {
         inner.Flush();
-        if (_unflushed.Count > 0) (LastBatch, LastBatchFlush) = ((_batchStart, inner.SizeBytes), now());
+        if (_unflushed.Count > 0)
+        {
+            LastBatch = (_batchStart, inner.SizeBytes);
+            LastBatchFlush = now();
+        }
+
         foreach (var persist in _unflushed) Apply(persist);
         _unflushed.Clear();
         MarkedBytes = _pendingMarkedBytes;

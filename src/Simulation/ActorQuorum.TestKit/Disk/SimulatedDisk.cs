@@ -73,7 +73,11 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public int MaxOpenFiles
     {
         get => _sharing.MaxHandles;
-        set => (_sharing.MaxHandles, _descriptors) = (value, new(value, () => _sharing.HandleCount));
+        set
+        {
+            _sharing.MaxHandles = value;
+            _descriptors = new(value, () => _sharing.HandleCount);
+        }
     }
 
     /// <summary>Makes the next file flush fail. The unflushed data stays readable, but never becomes durable.</summary>
@@ -81,7 +85,13 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public void FailNextFlush(string suffix = "") => _failingSuffix = suffix;
 
     /// <summary>Cancels the faults that have not happened yet.</summary>
-    public void CancelFaults() => (_failingSuffix, _writableBytes, _stepsLeft, LosesPowerAt) = (null, long.MaxValue, int.MaxValue, null);
+    public void CancelFaults()
+    {
+        _failingSuffix = null;
+        _writableBytes = long.MaxValue;
+        _stepsLeft = int.MaxValue;
+        LosesPowerAt = null;
+    }
 
     public void FailWritesAfter(long bytes) => _writableBytes = bytes;
 

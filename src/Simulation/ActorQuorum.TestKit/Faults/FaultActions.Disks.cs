@@ -120,7 +120,8 @@ internal sealed partial class FaultActions
         if (length < MinLogBytesToCorrupt) return;
 
         // Choose an offset in the first quarter of the segment, because those bytes have usually been flushed.
-        var (offset, bit) = (random.Below(length / 4), (int)random.Below(8));
+        var offset = random.Below(length / 4);
+        var bit = (int)random.Below(8);
 
         // A node detects corruption only in bytes that it knows were durable. That holds for all earlier segments, but in the last segment
         // only up to the latest sync mark.

@@ -26,7 +26,8 @@ internal sealed class FileLossFault(
         if (random.Below(2) == 0)
             foreach (var (path, _) in segments.SkipLast(1)) node.Disk.Unlink(path);
         var content = node.Disk.Unlink(current.Path);
-        (_hasGrown, node.HasLostFiles) = (() => content.Length > current.Length, true);
+        _hasGrown = () => content.Length > current.Length;
+        node.HasLostFiles = true;
         Poll(cluster.Now + s_maxWait, downtime);
         return true;
     }

@@ -22,7 +22,9 @@ internal sealed class RollingUpgrade
 
     public RollingUpgrade(SimulatedCluster cluster, Nemesis nemesis, ulong seed)
     {
-        (_cluster, _nemesis, _random) = (cluster, nemesis, new(seed ^ 0x0B64_ADE5));
+        _cluster = cluster;
+        _nemesis = nemesis;
+        _random = new(seed ^ 0x0B64_ADE5);
         _maxPause = MinPause * (1 << (int)_random.Below(PauseDoublings));
         cluster.Simulation.After(_maxPause, Step);
     }

@@ -23,7 +23,8 @@ internal sealed class WindowsDisks
 
     public WindowsDisks(SimulatedCluster cluster, ulong seed)
     {
-        (_cluster, _random) = (cluster, new(seed ^ 0x4E1D_F11E));
+        _cluster = cluster;
+        _random = new(seed ^ 0x4E1D_F11E);
         HoldRandomFiles();
     }
 

@@ -19,14 +19,20 @@ public sealed record Operation<TInput, TOutput>
             throw new ArgumentException(
                 $"Client {client}'s '{input}' returned at {returnTime}, before its call at {callTime}: take both times from one clock.",
                 nameof(returnTime));
-        (Outcome, ReturnTime) = (new(output), returnTime);
+        Outcome = new(output);
+        ReturnTime = returnTime;
     }
 
     /// <summary>Creates an operation with an unknown outcome. It can take effect at any time after its call, or never.</summary>
     /// <param name="client">The client.</param>
     /// <param name="input">The request.</param>
     /// <param name="callTime">A time before the request was sent.</param>
-    public Operation(int client, TInput input, long callTime) => (Client, Input, CallTime) = (client, input, callTime);
+    public Operation(int client, TInput input, long callTime)
+    {
+        Client = client;
+        Input = input;
+        CallTime = callTime;
+    }
 
     /// <summary>The client, which has its own row in the diagram.</summary>
     public int Client { get; }

@@ -10,7 +10,11 @@ public readonly record struct Outcome<TOutput>
 
     /// <summary>Creates a known outcome.</summary>
     /// <param name="output">The response.</param>
-    public Outcome(TOutput output) => (_output, IsKnown) = (output, true);
+    public Outcome(TOutput output)
+    {
+        _output = output;
+        IsKnown = true;
+    }
 
     /// <summary>Whether the client got a response.</summary>
     public bool IsKnown { get; }

@@ -15,7 +15,8 @@ internal sealed class DriftingClock(Simulation simulation) : TimeProvider
         get => _drift;
         set
         {
-            (_localAtChange, _changedAt) = (Local, simulation.Now);
+            _localAtChange = Local;
+            _changedAt = simulation.Now;
             _drift = value;
         }
     }

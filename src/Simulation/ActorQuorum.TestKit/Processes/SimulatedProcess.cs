@@ -48,7 +48,9 @@ internal sealed class SimulatedProcess
     /// <summary>Starts a process without an actor system.</summary>
     public SimulatedProcess(Simulation simulation, DriftingClock clock)
     {
-        (_simulation, Clock, System) = (simulation, clock, null!);
+        _simulation = simulation;
+        Clock = clock;
+        System = null!;
         clock.Process = this;
     }
 
@@ -57,7 +59,10 @@ internal sealed class SimulatedProcess
         Simulation simulation, long node, DriftingClock clock, Func<TimeSpan>? maxTurnDelay = null,
         string name = "actorquorum", BootstrapSetup? settings = null, Setup? extraSetup = null)
     {
-        (_simulation, _nodeNumber, _maxTurnDelay, Clock) = (simulation, node, maxTurnDelay, clock);
+        _simulation = simulation;
+        _nodeNumber = node;
+        _maxTurnDelay = maxTurnDelay;
+        Clock = clock;
         clock.Process = this;
 
         // Make Akka resolve type names in this assembly's load context, because a test may have loaded a second copy of the

@@ -107,7 +107,12 @@ internal sealed class Simulation(ulong seed)
 
     private void RequireProgress()
     {
-        if (Now != _lastStepTime) (_lastStepTime, _stepsAtMoment) = (Now, 0);
+        if (Now != _lastStepTime)
+        {
+            _lastStepTime = Now;
+            _stepsAtMoment = 0;
+        }
+
         if (++_stepsAtMoment > MaxStepsPerMoment)
             throw new GuaranteeViolationException(
                 "TimeMovesOn",

@@ -111,7 +111,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
     private async Task<long> RecoverAsync(QuorumStore store, string id)
     {
-        var (reader, missing) = (new EventReader(new(store), s_keys), _stored.Keys.Where(key => key.Id == id).ToHashSet());
+        var reader = new EventReader(new(store), s_keys);
+        var missing = _stored.Keys.Where(key => key.Id == id).ToHashSet();
         var (highest, _) = await reader.ReadHighestAsync(KeyName.Of(id), default);
         await foreach (var page in reader.ReadAsync(KeyName.Of(id), 1, highest, default))
         {
@@ -205,7 +206,9 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         using var client = programs.Connect(program, programs.Cluster, soloNode);
         var store = client.Store;
         await KeepWritingAsync(store, s_ids[0]);
-        var (queries, offset, id) = (new JournalQueries(store, s_keys, isLive: false), _projections[0].Offset, $"alone {_serial}");
+        var queries = new JournalQueries(store, s_keys, isLive: false);
+        var offset = _projections[0].Offset;
+        var id = $"alone {_serial}";
         var write = CreateWrite(id, 0, out var events);
         await new RecordCommitter(store, s_keys).CommitAsync([write]);
         await write.Task;

@@ -12,7 +12,11 @@ internal sealed class LockTenure(string name, ProgramProcess program, long token
     private readonly CancellationToken _lost;
 
     public LockTenure(string name, ProgramProcess program, QuorumLock held)
-        : this(name, program, held.FencingToken) => (Lock, _lost) = (held, held.Lost);
+        : this(name, program, held.FencingToken)
+    {
+        Lock = held;
+        _lost = held.Lost;
+    }
 
     /// <summary>The name of the lock, the lease or the singleton.</summary>
     public string Name => name;

@@ -54,7 +54,8 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
 
     private void Begin(SimulatedNode node, SnapshotExport export)
     {
-        var (backup, offset) = (new byte[export.SizeBytes], 0);
+        var backup = new byte[export.SizeBytes];
+        var offset = 0;
         _activeBackups++;
         Wait();
 

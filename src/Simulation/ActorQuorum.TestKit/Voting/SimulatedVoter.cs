@@ -35,7 +35,12 @@ internal sealed class SimulatedVoter
         int number, string name, Simulation simulation, VotingNetwork network,
         Action<SimulatedVoter> stepped, Action<SimulatedVoter> stopped)
     {
-        (Number, Name, _simulation, _network, _stepped, _stopped) = (number, name, simulation, network, stepped, stopped);
+        Number = number;
+        Name = name;
+        _simulation = simulation;
+        _network = network;
+        _stepped = stepped;
+        _stopped = stopped;
         _clock = new(simulation);
         Disk = new(simulation.Random.Next());
     }

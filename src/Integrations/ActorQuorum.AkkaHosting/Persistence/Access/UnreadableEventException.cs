@@ -12,7 +12,12 @@ public sealed class UnreadableEventException : SerializationException
     internal UnreadableEventException(string persistenceId, long sequenceNr, long? offset, Exception cause)
         : base(
             $"Event {sequenceNr} of '{persistenceId}'{(offset is null ? "" : $" at offset {offset}")} is unreadable. {cause.Message}",
-            cause) => (PersistenceId, SequenceNr, Offset) = (persistenceId, sequenceNr, offset);
+            cause)
+    {
+        PersistenceId = persistenceId;
+        SequenceNr = sequenceNr;
+        Offset = offset;
+    }
 
     /// <summary>The event's persistence ID.</summary>
     public string PersistenceId { get; }

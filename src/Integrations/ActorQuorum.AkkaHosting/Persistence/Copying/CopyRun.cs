@@ -192,7 +192,8 @@ internal sealed class CopyRun
 
         // If the user has skipped the last event, the target ends at the last one that was copied.
         var expected = isLastEventSkipped ? _copied[id] : highest;
-        if (await _to.ReadHighestAsync(id).ConfigureAwait(false) is var stored && stored != expected)
+        var stored = await _to.ReadHighestAsync(id).ConfigureAwait(false);
+        if (stored != expected)
             throw _verifier.Differs(id, $"the highest sequence number is {stored} instead of {expected}");
         _progress.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
     }

@@ -118,7 +118,8 @@ internal sealed class CopySide
                     $"{_readJournal} lacks event {missing} of '{id}', and so its tags. Check that it reads {Name}, and copy again.");
             }
 
-            if (tags.Keys.Except(events.Select(next => next.SequenceNr)).FirstOrDefault() is > 0 and var dropped)
+            var dropped = tags.Keys.Except(events.Select(next => next.SequenceNr)).FirstOrDefault();
+            if (dropped > 0)
                 throw new InvalidDataException($"{Name} does not replay {new JournalItem(id, dropped)}. Set its replay-filter.mode = off.");
         }
 

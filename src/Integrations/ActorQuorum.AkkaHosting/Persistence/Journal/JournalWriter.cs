@@ -38,7 +38,8 @@ internal sealed class JournalWriter(
     {
         AtomicWrite[] writes = [.. messages];
         if (writes.Length == 0) return Task.FromResult<IImmutableList<Exception?>?>(null);
-        var (id, writerGuid) = (writes[0].PersistenceId, ((IImmutableList<IPersistentRepresentation>)writes[0].Payload)[0].WriterGuid);
+        var id = writes[0].PersistenceId;
+        var writerGuid = ((IImmutableList<IPersistentRepresentation>)writes[0].Payload)[0].WriterGuid;
         if (!Array.TrueForAll(writes, write => write.PersistenceId == id))
             throw new NotSupportedException($"A batch of '{id}' contains events of another persistence ID. Send them separately.");
         SchedulingContext.Ambient?.Note($"persists '{id}' up to event {writes[^1].HighestSequenceNr}");

@@ -51,8 +51,11 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     /// <summary>Null until the journal has several clusters.</summary>
     private DirectReplies? _replies;
 
-    public QuorumJournal(Config config) =>
-        (_settings, _parts) = (new(config, PluginSettings.JournalSection), new(CreateParts, LazyThreadSafetyMode.PublicationOnly));
+    public QuorumJournal(Config config)
+    {
+        _settings = new(config, PluginSettings.JournalSection);
+        _parts = new(CreateParts, LazyThreadSafetyMode.PublicationOnly);
+    }
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
         PluginHealth.CheckAsync(_system, _settings, base.CheckHealthAsync(cancellationToken), cancellationToken);

@@ -37,7 +37,9 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
     {
         var events = new StoredEvent[write.Size];
         HashSet<string>? tags = null;
-        var (count, now, idBytes) = (0, Scheduler.UtcNow.Ticks, GetSize(write.PersistenceId));
+        var count = 0;
+        var now = Scheduler.UtcNow.Ticks;
+        var idBytes = GetSize(write.PersistenceId);
         var keyBytes = KeyOverheadBytes + keyPrefixBytes + Math.Min(idBytes, KeyName.MaxBytes);
 
         // Allow for up to five keys that any write can touch (such as the events' own key, the key with the ID's highest sequence number,

@@ -44,7 +44,8 @@ public sealed class QuorumReadJournal
             throw new ConfigurationException($"The read journal's write-plugin '{journal}' does not exist: name the path of a journal.");
         var settings = new PluginSettings(system.Settings.Config.GetConfig(journal), PluginSettings.JournalSection);
         var router = PluginConnections.Of(system).GetRouter(settings.KeyPrefix);
-        (_system, _adapters) = (system, Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal));
+        _system = system;
+        _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal);
         _current = new(router, IsLive: false) { Repairs = RepairCheck.WhileRunning };
         _live = _current with { IsLive = true };
     }

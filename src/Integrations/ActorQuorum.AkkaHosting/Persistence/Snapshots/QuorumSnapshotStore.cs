@@ -34,7 +34,11 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     /// <summary>The sender of the current message.</summary>
     private IActorRef _requester = ActorRefs.Nobody;
 
-    public QuorumSnapshotStore(Config config) => (_settings, _snapshots) = (new(config, PluginSettings.SnapshotSection), new(Open));
+    public QuorumSnapshotStore(Config config)
+    {
+        _settings = new(config, PluginSettings.SnapshotSection);
+        _snapshots = new(Open);
+    }
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
         PluginHealth.CheckAsync(_system, _settings, base.CheckHealthAsync(cancellationToken), cancellationToken);

@@ -126,9 +126,9 @@ internal sealed class BatchRunner(ProjectionSettings projection, SliceRange slic
     /// </summary>
     private async Task HandleAsync(HandlerCall call)
     {
-        if (call.Events.Count == 0
-            || (call.Events[0].IsErasureNotice ? projection.HandleErasureAsync : projection.HandleAsync) is not { } handle)
-            return;
+        if (call.Events.Count == 0) return;
+        var handle = call.Events[0].IsErasureNotice ? projection.HandleErasureAsync : projection.HandleAsync;
+        if (handle is null) return;
         s_current.Value = Running;
         using var limit = new CancellationTokenSource(projection.HandlerTimeout, Scheduler.Time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(call.Stop, limit.Token);

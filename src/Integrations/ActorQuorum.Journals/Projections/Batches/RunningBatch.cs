@@ -46,7 +46,12 @@ internal sealed class RunningBatch(ProjectionSettings projection)
 
     public void Begin(List<FoundEvent> events)
     {
-        lock (_gate) (_events, _startedAt) = (events, Scheduler.Time.GetTimestamp());
+        lock (_gate)
+        {
+            _events = events;
+            _startedAt = Scheduler.Time.GetTimestamp();
+        }
+
         s_running.GetOrCreateValue(projection.Journal)[this] = projection.Name;
     }
 

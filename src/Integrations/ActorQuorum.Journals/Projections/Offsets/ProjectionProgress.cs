@@ -31,8 +31,8 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Subscri
         var clusters = router.Topology!.Clusters;
         try
         {
-            if (await ProjectionCoordination.FindAsync(
-                router.Connections.Get(clusters[0].MapEntry).Store, registration, stop).AnyContext() is { } coordination)
+            var store = router.Connections.Get(clusters[0].MapEntry).Store;
+            if (await ProjectionCoordination.FindAsync(store, registration, stop).AnyContext() is { } coordination)
             {
                 var progress = new ProjectionProgress(coordination.Processes.Count > 0, registration.Subscription);
 

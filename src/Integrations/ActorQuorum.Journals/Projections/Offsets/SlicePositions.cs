@@ -54,8 +54,7 @@ internal static class SlicePositions
             List<JournalPosition> merged = [];
             foreach (var position in positions)
             {
-                if (merged is [.., var last] && positions.ClusterIndexes.All(
-                    clusterIndex => last.GetOffset(clusterIndex) == position.GetOffset(clusterIndex)))
+                if (merged is [.., var last] && positions.ClusterIndexes.All(index => last.GetOffset(index) == position.GetOffset(index)))
                     merged[^1] = new(
                         new(last.Slices.First, position.Slices.Last), Math.Min(last.PassedMoves, position.PassedMoves), last.Offsets);
                 else merged.Add(position);

@@ -46,9 +46,11 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         var registrations = await ReadAsync(name, cancellationToken).AnyContext();
         List<FoundEvent> next = [];
         foreach (var registration in registrations)
-            await foreach (var found in ProjectionProgress.ReadUnhandledAsync(registration, id: null, cancellationToken).Take(
-                1).AnyContext())
-                next.Add(found);
+        {
+            var unhandled = ProjectionProgress.ReadUnhandledAsync(registration, id: null, cancellationToken);
+            await foreach (var found in unhandled.Take(1).AnyContext()) next.Add(found);
+        }
+
         return new(registrations, next.Count == 0 ? null : next.MinBy(found => found.Event.Timestamp));
     }
 
@@ -71,48 +73,34 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         var lacksEvents = target == JournalPosition.Start && await HasDeletedEventsAsync(cancellationToken).AnyContext();
         await ChangeAsync(name, AddRequest, cancellationToken).AnyContext();
 
-        ProjectionRegistration AddRequest(ProjectionRegistration registration, int clusterIndex)
+        ProjectionRegistration AddRequest(ProjectionRegistration old, int clusterIndex)
         {
+            // Keep the target of a pending request, because its operator may already have emptied the read model.
+            var pendingTarget = old.ResumeRaftClusterId == old.RaftClusterId ? old.ResumeFrom : null;
+
             // The Raft cluster ID marks the request as pending, and lets the application detect a restore.
-            var updated = registration with
+            var updated = old with
             {
-                StopReason = StopReason.None, Problem = "", IsIdle = false, ResumeRaftClusterId = registration.RaftClusterId,
+                StopReason = StopReason.None, Problem = "", IsIdle = false,
+                ResumeRequestId = requestId, ResumeRaftClusterId = old.RaftClusterId, ResumeFrom = target ?? pendingTarget,
+                Skipped = target == JournalPosition.Start ? [] : old.Skipped,
+                HasQuery = old.HasQuery || query is not null,
+                Subscription = new(
+                    Tag: query is null ? old.Subscription.Tag : query.Tag,
+                    // An inactive projection gets the default limit, so that deleted events are retained until the application reports its
+                    // own.
+                    MaxKeptBytes: old.IsActive ? old.Subscription.MaxKeptBytes : ProjectionSettings.DefaultMaxKeptBytes,
+                    Positions: target is null ? old.Subscription.Positions : ProjectionSlot.At(target.GetOffset(clusterIndex))),
             };
 
-            // The request also acknowledges the losses (deleted events that could not be retained for the projection) and the other
-            // defects. There are two exceptions for a request without a target, because the operator may not know of these problems:
-            // resuming any stopped projection does not acknowledge the losses, and resuming after an operator's own stop does not clear the
-            // defects.
-            if (target is not null || registration.StopReason == StopReason.None)
-                updated = updated with { AcceptedLosses = registration.Counters.Losses };
-            if (target is not null || registration.StopReason != StopReason.ByOperator)
-                updated = updated with
-                {
-                    Defects = lacksEvents ? ReadModelDefects.LacksDeletedEvents : ReadModelDefects.None, ErasedInBatches = [],
-                };
-            if (query is not null) updated = updated with { HasQuery = true, Subscription = updated.Subscription with { Tag = query.Tag } };
-
-            // Retain deleted events from now on. Use the default limit until the application reports its own.
-            if (!registration.IsActive)
-                updated = updated with
-                {
-                    Subscription = updated.Subscription with { MaxKeptBytes = ProjectionSettings.DefaultMaxKeptBytes },
-                };
-
-            // Keep the target of a pending request, because its operator may already have emptied the read model.
-            if (target is null)
-                return updated with
-                {
-                    ResumeRequestId = requestId, ResumeFrom = registration.ResumeRaftClusterId == registration.RaftClusterId
-                        ? registration.ResumeFrom
-                        : null,
-                };
-            var subscription = updated.Subscription with { Positions = ProjectionSlot.At(target.GetOffset(clusterIndex)) };
+            // The request also acknowledges the losses (deleted events that could not be retained) and the other defects. There are two
+            // exceptions for a request without a target, because the operator may not know of these problems: resuming any stopped
+            // projection does not acknowledge the losses, and resuming after an operator's own stop does not clear the defects.
+            if (target is not null || old.StopReason == StopReason.None) updated = updated with { AcceptedLosses = old.Counters.Losses };
+            if (target is null && old.StopReason == StopReason.ByOperator) return updated;
             return updated with
             {
-                ResumeRequestId = requestId, ResumeFrom = target, Subscription = subscription, Skipped = target == JournalPosition.Start
-                    ? []
-                    : updated.Skipped,
+                Defects = lacksEvents ? ReadModelDefects.LacksDeletedEvents : ReadModelDefects.None, ErasedInBatches = [],
             };
         }
     }
@@ -184,9 +172,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     /// </summary>
     private static ProjectionRegistration Stop(ProjectionRegistration registration, StopReason reason) => registration with
     {
-        StopReason = reason > registration.StopReason
-            ? reason
-            : registration.StopReason, IsIdle = registration.IsIdle && registration.StopReason != StopReason.None, Problem = "",
+        StopReason = reason > registration.StopReason ? reason : registration.StopReason,
+        IsIdle = registration.IsIdle && registration.StopReason != StopReason.None,
+        Problem = "",
     };
 
     private async Task RequireIssuedAsync(JournalPosition target, CancellationToken cancellationToken)

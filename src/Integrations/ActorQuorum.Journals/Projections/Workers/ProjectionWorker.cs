@@ -222,8 +222,8 @@ internal sealed class ProjectionWorker(ProjectionSettings projection, string off
     }
 
     private bool IsSkipped(FoundEvent found) =>
-        _skipped.TryGetValue(projection.Journal.Topology!.Clusters[found.ClusterIndex].Name, out var offsets) && offsets.Contains(
-            found.Offset);
+        _skipped.TryGetValue(projection.Journal.Topology!.Clusters[found.ClusterIndex].Name, out var offsets)
+        && offsets.Contains(found.Offset);
 
     /// <summary>Checks that the projection may still run, and returns the deleted events and notices that are retained for it.</summary>
     /// <remarks>

@@ -179,9 +179,8 @@ internal sealed class RegistrationPoller(ProjectionSettings projection, int clus
                 .AnyContext();
             var source = coordination.OffsetSource?.MoveTo(coordination.RaftClusterId)
                 ?? new(projection.Journal.Keys.Prefix, coordination.RaftClusterId, LastResumeRequestId: 0);
-            if (!await coordination.TrySetAsync(
-                source with { LastResumeRequestId = own.ResumeRequestId }, own.ResumeFrom, stop).AnyContext())
-                return;
+            source = source with { LastResumeRequestId = own.ResumeRequestId };
+            if (!await coordination.TrySetAsync(source, own.ResumeFrom, stop).AnyContext()) return;
         }
 
         // Clearing the Raft cluster ID marks the request as done.

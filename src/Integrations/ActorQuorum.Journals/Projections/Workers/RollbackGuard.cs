@@ -29,8 +29,8 @@ internal sealed class RollbackGuard(ProjectionSettings projection)
     /// The timestamp of the latest rollback that the client has detected in any cluster of the journal or in the offset store, or null.
     /// </summary>
     private long? DetectedAt =>
-        projection.Journal.Topology?.Clusters.Select(cluster => cluster.UnqueuedStore).Append(projection.Store).Max(
-            store => store.Gateway.Epoch?.RolledBackAt);
+        projection.Journal.Topology?.Clusters.Select(cluster => cluster.UnqueuedStore).Append(projection.Store)
+            .Max(store => store.Gateway.Epoch?.RolledBackAt);
 
     public void Start() => _resolvedAt = Scheduler.Time.GetTimestamp();
 
@@ -99,8 +99,8 @@ internal sealed class RollbackGuard(ProjectionSettings projection)
             // If exactly this offset is still stored in the event's own cluster, the event has survived, because the offset was written
             // after it in the same Raft log. That test also works for an event that was deleted since. A higher stored offset proves
             // nothing, because it could have been written after the rollback.
-            var isSameCluster = (await ProjectionRegistration.ReadAsync(cluster, projection.Name, stop).AnyContext())
-                .RaftClusterId == coordination.RaftClusterId;
+            var registration = await ProjectionRegistration.ReadAsync(cluster, projection.Name, stop).AnyContext();
+            var isSameCluster = registration.RaftClusterId == coordination.RaftClusterId;
             if (stored.Contains((clusterIndex, reached)) && isSameCluster) continue;
             var queries = new JournalQueries(cluster.UnqueuedStore, cluster.Keys, isLive: false);
             if (!await queries.Lookup.HasEventAsync(reached, stop).AnyContext()) return false;

@@ -16,7 +16,12 @@ internal sealed class NoMessageStorm(Simulation simulation) : ClusterInvariant
     public override void Sent(SimulatedNode node, RaftMessage message)
     {
         var second = simulation.Now.Ticks / TimeSpan.TicksPerSecond;
-        if (second != _second) (_second, _messages) = (second, 0);
+        if (second != _second)
+        {
+            _second = second;
+            _messages = 0;
+        }
+
         _messages++;
         Require(
             _messages <= MaxMessagesPerSecond,

@@ -24,7 +24,10 @@ internal sealed class ProgramProcess
 
     public ProgramProcess(ProgramHost host, string name, SimulatedProcess process)
     {
-        (_host, Name, Process, _context) = (host, name, process, new(this));
+        _host = host;
+        Name = name;
+        Process = process;
+        _context = new(this);
         _libraryContext = new(this);
         process.RunStep = step => Run(_context, step);
         process.Stepped = EndStep;

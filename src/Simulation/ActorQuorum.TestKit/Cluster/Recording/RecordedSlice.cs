@@ -14,7 +14,11 @@ internal sealed class RecordedSlice
     private readonly ArrayBufferWriter<byte> _events = new();
     private readonly byte[] _state;
 
-    public RecordedSlice(TimeSpan start, object state) => (Start, _state) = (start, RecordedJson.Serialize(state));
+    public RecordedSlice(TimeSpan start, object state)
+    {
+        Start = start;
+        _state = RecordedJson.Serialize(state);
+    }
 
     public TimeSpan Start { get; }
 

@@ -24,7 +24,8 @@ internal sealed class RunRecorder
 
     public RunRecorder(SimulatedCluster cluster, RecordingWindow window, CancellationToken cancellationToken)
     {
-        (_cluster, _cancellationToken) = (cluster, cancellationToken);
+        _cluster = cluster;
+        _cancellationToken = cancellationToken;
         _slices = new(window, CaptureState);
     }
 
@@ -48,7 +49,8 @@ internal sealed class RunRecorder
     /// <summary>Records what a node's Raft core has changed in one batch of inputs.</summary>
     public void TurnEnded(SimulatedNode node, Effects effects)
     {
-        var (name, core) = (node.Name, node.Core);
+        var name = node.Name;
+        var core = node.Core;
         foreach (var change in effects.RoleChanges) Add(name, change);
         var known = _lastRecorded.GetValueOrDefault(name);
         if (known.Term != core.Term || known.Vote != core.Vote)

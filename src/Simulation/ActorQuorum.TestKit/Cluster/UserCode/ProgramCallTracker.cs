@@ -80,8 +80,9 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
             var entry = Begin(TimelineEntryKind.Call, text);
             var sending = send();
             await ((Task)sending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (sending.IsCompletedSuccessfully && await sending.ConfigureAwait(false) is var response)
+            if (sending.IsCompletedSuccessfully)
             {
+                var response = await sending.ConfigureAwait(false);
                 var content = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
                 End(entry, $"{(int)response.StatusCode} {CallText.Quote(content)}");
             }

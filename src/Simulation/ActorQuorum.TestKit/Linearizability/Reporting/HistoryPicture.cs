@@ -42,7 +42,8 @@ internal static class HistoryPicture
 
     public static void DrawBar(StringBuilder page, PictureLayout layout, ShownOperation operation, string kind, string label)
     {
-        var (x, y) = (layout.X(operation.CallEvent), PictureLayout.Y(layout.GetRow(operation)));
+        var x = layout.X(operation.CallEvent);
+        var y = PictureLayout.Y(layout.GetRow(operation));
         var width = layout.X(layout.GetEnd(operation)) - x;
         var text = Escape(label);
 

@@ -10,8 +10,13 @@ public sealed class LinearizabilityResult
 {
     private readonly string? _giveUpMessage;
 
-    internal LinearizabilityResult(Verdict verdict, long steps, string? giveUpMessage, Counterexample? counterexample) =>
-        (Verdict, Steps, _giveUpMessage, Counterexample) = (verdict, steps, giveUpMessage, counterexample);
+    internal LinearizabilityResult(Verdict verdict, long steps, string? giveUpMessage, Counterexample? counterexample)
+    {
+        Verdict = verdict;
+        Steps = steps;
+        _giveUpMessage = giveUpMessage;
+        Counterexample = counterexample;
+    }
 
     /// <summary>The verdict.</summary>
     public Verdict Verdict { get; }

@@ -81,7 +81,8 @@ internal sealed class PictureLayout
                 freeFrom.Add(0);
             }
 
-            (freeFrom[lane], _ends[operations[i].Number]) = (end, end);
+            freeFrom[lane] = end;
+            _ends[operations[i].Number] = end;
             _rows[operations[i].Number] = RowCount + lane;
         }
 

@@ -68,7 +68,8 @@ internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> state
         for (var at = 1; at <= Count; at++)
         {
             ref var bucket = ref _buckets[GetBucket(_entries[at - 1].Hash)];
-            (_entries[at - 1].Next, bucket) = (bucket, at);
+            _entries[at - 1].Next = bucket;
+            bucket = at;
         }
     }
 

@@ -18,16 +18,23 @@ internal sealed class EventList
     public EventList(IReadOnlyList<(int Call, int Return)> operations)
     {
         var count = (2 * operations.Count) + 1;
-        (_next, _previous, _operation, _rank) = (new int[count], new int[count], new int[count], new int[count]);
-        (_callPositions, _returnPositions) = (new int[operations.Count], new int[operations.Count]);
+        _next = new int[count];
+        _previous = new int[count];
+        _operation = new int[count];
+        _rank = new int[count];
+        _callPositions = new int[operations.Count];
+        _returnPositions = new int[operations.Count];
         var events = operations.SelectMany(
             (o, at) => new[] { (Rank: o.Call, At: at, Of: _callPositions), (Rank: o.Return, At: at, Of: _returnPositions) });
         var position = 0;
         foreach (var (rank, at, of) in events.OrderBy(e => e.Rank))
         {
             position++;
-            (_operation[position], _rank[position], of[at]) = (at, rank, position);
-            (_previous[position], _next[position - 1]) = (position - 1, position);
+            _operation[position] = at;
+            _rank[position] = rank;
+            of[at] = position;
+            _previous[position] = position - 1;
+            _next[position - 1] = position;
         }
 
         _previous[End] = position;
@@ -71,7 +78,15 @@ internal sealed class EventList
         Relink(_callPositions[operation]);
     }
 
-    private void Unlink(int at) => (_next[_previous[at]], _previous[_next[at]]) = (_next[at], _previous[at]);
+    private void Unlink(int at)
+    {
+        _next[_previous[at]] = _next[at];
+        _previous[_next[at]] = _previous[at];
+    }
 
-    private void Relink(int at) => (_next[_previous[at]], _previous[_next[at]]) = (at, at);
+    private void Relink(int at)
+    {
+        _next[_previous[at]] = at;
+        _previous[_next[at]] = at;
+    }
 }

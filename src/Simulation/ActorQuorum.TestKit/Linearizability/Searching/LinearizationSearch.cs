@@ -44,7 +44,9 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
 
     public LinearizationSearch(Model<TState, TInput, TOutput> model, Timeline<TInput, TOutput> timeline, long maxSteps)
     {
-        (_model, _maxSteps, _state) = (model, maxSteps, model.Initial);
+        _model = model;
+        _maxSteps = maxSteps;
+        _state = model.Initial;
         _operations = [.. timeline.Operations.Where(o => !o.HasUnknownOutcome), .. timeline.Operations.Where(o => o.HasUnknownOutcome)];
         _completedCount = _operations.Count(o => !o.HasUnknownOutcome);
         _readOnly = [.. _operations.Select(o => !o.HasUnknownOutcome && model.IsReadOnly(o.Operation.Input, o.Outcome))];
@@ -112,7 +114,8 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
         if (!isLegal || IsRedundant(operation, next)) return false;
         Place(operation, next);
         PlaceReads();
-        (_event, _nextUnknown) = (_events.First, 0);
+        _event = _events.First;
+        _nextUnknown = 0;
 
         // Add returns false if this configuration was visited before. Backtrack then undoes the placement and returns true, so this method
         // returns false.
@@ -158,13 +161,15 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
             if (operation >= _completedCount)
             {
                 _placed.ToggleUnknown(operation - _completedCount);
-                (_event, _nextUnknown) = (_events.FirstReturn, operation - _completedCount + 1);
+                _event = _events.FirstReturn;
+                _nextUnknown = operation - _completedCount + 1;
                 return true;
             }
 
             _placed.Remove(operation);
             _events.Restore(operation);
-            (_event, _nextUnknown) = (_events.AfterCallOf(operation), 0);
+            _event = _events.AfterCallOf(operation);
+            _nextUnknown = 0;
             if (!_readOnly[operation]) return true;
         }
 

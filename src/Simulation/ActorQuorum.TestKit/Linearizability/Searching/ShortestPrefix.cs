@@ -22,7 +22,8 @@ internal sealed record ShortestPrefix<TState, TInput, TOutput>(
     {
         var returns = history.Returns;
         var best = new ShortestPrefix<TState, TInput, TOutput>(history, failedSearch, returns[^1], IsShortest: true);
-        var (low, high) = (Array.BinarySearch(returns, failedSearch.FurthestReturn), returns.Length - 1);
+        var low = Array.BinarySearch(returns, failedSearch.FurthestReturn);
+        var high = returns.Length - 1;
 
         // The first probe is the lower bound, which is usually the answer. The first condition keeps the loop going until a prefix has
         // replaced the whole history as the best result, even if the bounds are equal.
@@ -38,7 +39,8 @@ internal sealed record ShortestPrefix<TState, TInput, TOutput>(
             }
 
             best = new(prefix, search, returns[middle], IsShortest: true);
-            (low, high) = (Math.Max(low, Array.BinarySearch(returns, search.FurthestReturn)), middle);
+            low = Math.Max(low, Array.BinarySearch(returns, search.FurthestReturn));
+            high = middle;
         }
 
         return best;

@@ -19,7 +19,8 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
     {
         if (now.Acting.IsNone || now.Acting == before.Acting) return;
         Require(voter.StoredEpoch == now.Acting, $"{voter.Name} acts in {now.Acting} while its disk holds {voter.StoredEpoch}");
-        var (accepted, total) = (0, 0);
+        var accepted = 0;
+        var total = 0;
         foreach (var entry in voter.Core.Roster.Members)
         {
             var hasAccepted = _stored.Contains((entry.Id, now.Acting.Formation, now.Acting.Counter));

@@ -36,7 +36,8 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
     {
         // A node without an epoch has not joined a group yet, so it has no member list (roster).
         if (core.Epoch.IsNone) return false;
-        var (live, lost) = (1, 0);
+        var live = 1;
+        var lost = 0;
         foreach (var other in core.Others)
         {
             if (!other.IsInRoster) continue;

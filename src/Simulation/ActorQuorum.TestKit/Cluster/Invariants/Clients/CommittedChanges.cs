@@ -67,7 +67,8 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
                 content.Add(ToText(keyEntry.Key), (keyEntry.Newest.ModRevision, ToText(keyEntry.Newest.Value.Span)));
         foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
         {
-            var (old, now) = (_content.GetValueOrDefault(key), content.GetValueOrDefault(key));
+            var old = _content.GetValueOrDefault(key);
+            var now = content.GetValueOrDefault(key);
             if (old != now) _all.Add(new(revision, key, now.Item2, old.Value));
         }
 

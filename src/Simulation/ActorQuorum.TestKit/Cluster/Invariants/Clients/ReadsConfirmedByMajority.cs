@@ -55,7 +55,8 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
     /// </summary>
     private void Check(SimulatedNode node, Leadership leadership, long round, ReadWitness? witness)
     {
-        var (before, now) = (node.Core.MembershipAt(leadership.LastIndex), node.Core.Membership);
+        var before = node.Core.MembershipAt(leadership.LastIndex);
+        var now = node.Core.Membership;
         Require(
             HasConfirmed(before) || HasConfirmed(now),
             $"{node.Name} confirms a read in term {leadership.Term}, but no majority of {Majority.Describe(now)} answered round {round}");

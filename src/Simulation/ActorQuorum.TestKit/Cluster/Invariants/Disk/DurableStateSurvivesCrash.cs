@@ -11,7 +11,8 @@ internal sealed class DurableStateSurvivesCrash : ClusterInvariant
 {
     public override void Recovered(SimulatedNode node, RecordedLog before, DurableState recovered)
     {
-        var (flushed, state) = (before.State, recovered.State);
+        var flushed = before.State;
+        var state = recovered.State;
         Require(state.Term >= flushed.Term, $"{node.Name} made term {flushed.Term} durable, but starts with term {state.Term}");
         Require(
             state.Term > flushed.Term || flushed.Vote.IsNone || state.Vote == flushed.Vote,

@@ -19,7 +19,9 @@ internal sealed class HungDiskIsReported(CoverageCounts coverage) : ClusterInvar
         if (input is Persisted persisted)
         {
             if (wait.Duration > node.ElectionTimeout * MaxTimeouts) coverage.HungDisks++;
-            (wait.CompletedSequence, wait.Duration, wait.LastTick) = (persisted.Sequence, TimeSpan.Zero, null);
+            wait.CompletedSequence = persisted.Sequence;
+            wait.Duration = TimeSpan.Zero;
+            wait.LastTick = null;
         }
         else if (wait.RequestedSequence > wait.CompletedSequence)
         {

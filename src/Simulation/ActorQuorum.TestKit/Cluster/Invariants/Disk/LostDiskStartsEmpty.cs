@@ -22,7 +22,8 @@ internal sealed class LostDiskStartsEmpty : ClusterInvariant
             $"{node.Name} lost its disk and starts with incarnation {node.Incarnation}, but the previous one was {before}");
 
         // Proven means that the cluster has registered the data directory, which cannot be true of a new one.
-        var (state, last) = (recovered.State, Math.Max(recovered.Snapshot.Index, recovered.Base.Index + recovered.Entries.Count));
+        var state = recovered.State;
+        var last = Math.Max(recovered.Snapshot.Index, recovered.Base.Index + recovered.Entries.Count);
         Require(
             state.Term == 0 && state.Vote.IsNone && !state.Proven && last == 0,
             $"{node.Name} lost its disk, but starts with term {state.Term}, vote {state.Vote}, proven {state.Proven} and {last} entries");

@@ -14,7 +14,8 @@ internal static class StorageKeepsItsDescriptors
     public static void Check(SimulatedNode node)
     {
         var budget = node.Disk.Descriptors;
-        var (open, reserved) = (budget.Count(), budget.MaxValueFiles + FileDescriptorBudget.StorageFiles);
+        var open = budget.Count();
+        var reserved = budget.MaxValueFiles + FileDescriptorBudget.StorageFiles;
         if (open <= reserved) return;
         throw new GuaranteeViolationException(
             nameof(StorageKeepsItsDescriptors), $"{node.Name} has {open} open files, but reserved {reserved}");

@@ -20,7 +20,8 @@ internal sealed class ElectedByMajority(CoverageCounts coverage) : ClusterInvari
 
     public override void Changed(SimulatedNode node, CoreView before)
     {
-        var (role, term) = (node.Core.Role, node.Core.Term);
+        var role = node.Core.Role;
+        var term = node.Core.Term;
         if (role != Role.Leader || (before.Role == role && before.Term == term)) return;
         var voters = GetVoters(term, node.Id);
         var disk = node.RecordedLog!.State;

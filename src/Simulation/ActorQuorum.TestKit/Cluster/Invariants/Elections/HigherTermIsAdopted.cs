@@ -11,7 +11,8 @@ internal sealed class HigherTermIsAdopted : ClusterInvariant
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
         if (input is not Received(AppendEntriesReply or HeartbeatReply or RequestVoteReply) received) return;
-        var (core, reply) = (node.Core, received.Message);
+        var core = node.Core;
+        var reply = received.Message;
         if (reply.Term <= core.Term || core.Membership.Find(reply.From) is null) return;
         Require(false, $"{node.Name} stays in term {core.Term} as {core.Role} after a reply of {reply.From} in term {reply.Term}");
     }

@@ -10,7 +10,8 @@ internal sealed class LatestConfigurationIsUsed : ClusterInvariant
 
     public override void Changed(SimulatedNode node, CoreView before)
     {
-        var (core, log) = (node.Core, node.Core.Log);
+        var core = node.Core;
+        var log = node.Core.Log;
         var now = (core.MembershipIndex, log.LastIndex, log.Generation);
         var last = _seen.GetValueOrDefault(node.Number);
         if (now == last) return;

@@ -15,7 +15,8 @@ internal sealed class FollowerTrustsOnlyItsLeader : ClusterInvariant
     {
         if (input is not (Received(AppendEntries or Heartbeat) or SnapshotArrived or SnapshotInstalled)) return;
         var core = node.Core;
-        var verified = _verified.GetValueOrDefault(node.Number) is var known && known.Term == core.Term ? known.Index : 0;
+        var known = _verified.GetValueOrDefault(node.Number);
+        var verified = known.Term == core.Term ? known.Index : 0;
         if (input is Received(AppendEntries append) && append.Term == core.Term
             && core.Log.Matches(append.PreviousIndex, append.PreviousTerm))
             verified = Math.Max(verified, append.PreviousIndex + append.Entries.Length);

@@ -166,7 +166,11 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         if (hasAdded) ResetModel();
     }
 
-    private void ResetModel() => (_model, _metadata) = (new(processors: new(_processors)), SnapshotMetadata.None);
+    private void ResetModel()
+    {
+        _model = new(processors: new(_processors));
+        _metadata = SnapshotMetadata.None;
+    }
 
     private ExpectedState ExpectedAt(long index)
     {
