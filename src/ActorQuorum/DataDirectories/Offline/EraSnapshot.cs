@@ -6,43 +6,48 @@ using ActorQuorum.StateMachine;
 namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
-/// Writes the first snapshot of a data directory whose content <see cref="DataDirectoryReset"/> is replacing (a new <i>era</i>). Large
-/// values go directly into the new era's value files, or the old files are hard-linked, so that the values do not need disk space twice.
+/// Writes the first snapshot of a data directory whose content <see cref="DataDirectoryReset"/> is replacing, as in a restore. The new
+/// content is written beside the old one, in the directories of a new generation (<see cref="IdentityFile.Era"/>).
 /// </summary>
+/// <remarks>
+/// A snapshot does not contain large values, but refers to them in separate value files. The new generation gets its value files in one of
+/// three ways, none of which writes a value twice:
+/// <list type="bullet">
+/// <item>If the state already refers to value files, those are reused, and the references stay as they are.</item>
+/// <item>Otherwise, if the state has large values, each is copied to a new value file while the snapshot is written.</item>
+/// <item>Otherwise there are no value files, and the snapshot contains everything.</item>
+/// </list>
+/// </remarks>
 internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile identity)
 {
-    private const int PieceBytes = 4 << 20;
+    private const int ChunkBytes = 4 << 20;
 
     private readonly string _valueDirectory = EraDirectories.GetValuePath(root, identity.Era);
 
+    /// <summary>Writes the state of <paramref name="store"/> as a snapshot, and makes the snapshot and its value files durable.</summary>
     /// <param name="store">The state.</param>
-    /// <param name="header">The header.</param>
-    /// <param name="inherited">
-    /// The previous era's files, if the state refers to them. They are reused without verification, including any corruption.
-    /// </param>
-    /// <param name="fileBytes">The size of new value files.</param>
-    /// <param name="salvage">The readable keys that replace a corrupt index, or null.</param>
-    public void Write(KeyValueStore store, SnapshotHeader header, ValueFiles? inherited, long fileBytes, IndexSalvage? salvage = null)
+    /// <param name="header">The snapshot's header.</param>
+    /// <param name="oldFiles">The value files that the state refers to, or null. They are not verified, so any corruption is kept.</param>
+    /// <param name="valueFileBytes">The size of new value files.</param>
+    /// <param name="salvage">If the key index is corrupt, the keys that are still readable, from which a new index is built.</param>
+    public void Write(KeyValueStore store, SnapshotHeader header, ValueFiles? oldFiles, long valueFileBytes, IndexSalvage? salvage = null)
     {
-        // If the state's key index has SSTables on disk (Index.Older), inherit the files of the store that holds them. SSTables are
-        // immutable, so they must keep the value files that they refer to.
-        inherited ??= store.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
-        header = header with { HasReferences = inherited is not null || HasLargeValues(store) };
+        oldFiles ??= FindFilesOfIndex(store);
+        header = header with { HasReferences = oldFiles is not null || HasLargeValues(store) };
         var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
-        using var values = new ValueStore(files, _valueDirectory, new() { FileBytes = fileBytes });
-        var copier = new ValueCopier(values, requireFreeSpace: _ => { });
-        if (inherited is not null) Inherit(inherited, values.Files, withIndex: salvage is null);
+        using var newValues = new ValueStore(files, _valueDirectory, new() { FileBytes = valueFileBytes });
+        var copier = new ValueCopier(newValues, requireFreeSpace: _ => { });
+        if (oldFiles is not null) ReuseFiles(oldFiles, newValues.Files, includesIndex: salvage is null);
+
         long sizeBytes;
         using (var writer = snapshots.Begin(header))
-        using (var serializer = salvage is null
-            ? store.Files.CaptureOwn()
-            : store.Files.Capture(old => new SalvageCapture(old, salvage, values)))
+        using (var state = CaptureState(store, salvage, newValues))
         {
-            // There are three cases. Without references, the values go into the snapshot itself. With references but no inherited files,
-            // large values are copied into new value files. With inherited files, the existing references are written unchanged.
             var references = header.HasReferences ? new ReferenceWriter(writer) : null;
-            ISnapshotSink sink = references is null ? writer : inherited is null ? new CopyingSink(references, copier) : references;
-            while (serializer.WriteNext(sink, PieceBytes)) writer.Flush();
+            ISnapshotSink output = writer;
+            if (references is not null) output = oldFiles is null ? new ValueCopyingSink(references, copier) : references;
+
+            while (state.WriteNext(output, ChunkBytes)) writer.Flush();
             references?.Complete();
             copier.Complete();
             writer.Complete();
@@ -53,41 +58,59 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         snapshots.Commit(header, snapshots.GetTempPath(header.Index), sizeBytes);
     }
 
+    /// <summary>
+    /// Returns the files among which the SSTables of the key index are stored, or null if the index is only in memory. SSTables are
+    /// immutable, so the value files that they refer to must be reused with them.
+    /// </summary>
+    private static ValueFiles? FindFilesOfIndex(KeyValueStore store) => store.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
+
     private static bool HasLargeValues(KeyValueStore store) => store.View.Keys.Versions().Any(value => value.Reference is not null);
 
-    /// <summary>
-    /// Hard-links the old files into the new era, which is safe because no file changes after its node has stopped. Files from outside the
-    /// data directory are copied.
-    /// </summary>
-    private void Inherit(ValueFiles from, ValueFiles to, bool withIndex)
+    /// <summary>Returns the state in a form that can be serialized in chunks, with only the salvaged keys if there is a salvage.</summary>
+    private static IStateCapture CaptureState(KeyValueStore store, IndexSalvage? salvage, ValueStore newValues) => salvage is null
+        ? store.Files.CaptureOwn()
+        : store.Files.Capture(stateHeader => new SalvageCapture(stateHeader, salvage, newValues));
+
+    /// <summary>Makes the old value files, and optionally the SSTables of the key index, part of the new generation.</summary>
+    private void ReuseFiles(ValueFiles oldFiles, ValueFiles newFiles, bool includesIndex)
     {
         files.CreateDirectory(_valueDirectory);
-        foreach (var file in from.All.Concat(withIndex ? from.Indexes : []).Where(file => !file.IsMissing))
-        {
-            var (existing, added) = (from.GetPath(file.Number), to.GetPath(file.Number, file.IsIndex));
-            var isOwn = Path.GetDirectoryName(Path.GetDirectoryName(existing)) == Path.GetDirectoryName(_valueDirectory);
-            if (!isOwn || !files.TryLink(existing, added)) Copy(existing, added);
-        }
-
+        var reused = includesIndex ? oldFiles.All.Concat(oldFiles.Indexes) : oldFiles.All;
+        foreach (var file in reused.Where(file => !file.IsMissing))
+            LinkOrCopy(oldFiles.GetPath(file.Number), newFiles.GetPath(file.Number, file.IsIndex));
         files.FlushDirectory(_valueDirectory);
+        if (includesIndex) return;
 
-        // An inherited index already accounts for the value files. Without it (a salvage), register them here, including missing ones, so
-        // that no new SSTable reuses their numbers.
-        if (withIndex) return;
-        foreach (var file in from.All) to.Open(ValueFiles.ToLocation(file.Number, 0), length: 0);
+        // A new index is about to be written, and SSTables and value files share one sequence of file numbers. Register the numbers of
+        // all value files, even of missing ones, so that no new SSTable takes one of them.
+        foreach (var file in oldFiles.All) newFiles.Open(ValueFiles.ToLocation(file.Number, offset: 0), length: 0);
     }
 
-    private void Copy(string from, string to)
+    /// <summary>
+    /// Hard-links a file of the same data directory, which is safe because no file changes after its node has stopped. Any other file is
+    /// copied.
+    /// </summary>
+    private void LinkOrCopy(string sourcePath, string targetPath)
     {
-        using var source = files.OpenRead(from);
-        using var target = files.Open(to, create: true);
-        var buffer = new byte[Math.Min(source.Length, PieceBytes)];
-        while (source.Read(target.Length, buffer) is > 0 and var count) target.Append(buffer.AsSpan(0, count));
+        var sourceValueDirectory = Path.GetDirectoryName(sourcePath);
+        var isInSameDataDirectory = Path.GetDirectoryName(sourceValueDirectory) == Path.GetDirectoryName(_valueDirectory);
+        if (isInSameDataDirectory && files.TryLink(sourcePath, targetPath)) return;
+
+        using var source = files.OpenRead(sourcePath);
+        using var target = files.Open(targetPath, create: true);
+        var buffer = new byte[Math.Min(source.Length, ChunkBytes)];
+        while (true)
+        {
+            var count = source.Read(target.Length, buffer);
+            if (count <= 0) break;
+            target.Append(buffer.AsSpan(0, count));
+        }
+
         target.Flush();
     }
 
     /// <summary>Copies each large value into the new value files, and writes a reference to the copy into the snapshot.</summary>
-    private sealed class CopyingSink(ReferenceWriter inner, ValueCopier copier) : ISnapshotSink
+    private sealed class ValueCopyingSink(ReferenceWriter inner, ValueCopier copier) : ISnapshotSink
     {
         public long WrittenBytes => inner.WrittenBytes;
 
