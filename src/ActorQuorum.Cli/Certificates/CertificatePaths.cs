@@ -51,5 +51,5 @@ internal sealed record CertificatePaths(string Folder)
     }
 
     private static string Quote(string text) =>
-        $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+        $"\"{text.Replace("\\", "\\\\").Replace("\"", "\\\"")}\"";
 }

@@ -18,13 +18,9 @@ internal static class EndpointServices
 
         public Lease.LeaseClient Lease => new(node.Calls);
 
-        public Watch.WatchClient Watch => new(node.Calls);
-
         public Cluster.ClusterClient Cluster => new(node.Calls);
 
         public Maintenance.MaintenanceClient Maintenance => new(node.Calls);
-
-        public Server.Etcd.Wire.V3Lock.Lock.LockClient Lock => new(node.Calls);
 
         public Election.ElectionClient Election => new(node.Calls);
 

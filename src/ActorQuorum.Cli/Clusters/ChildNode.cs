@@ -7,28 +7,16 @@ namespace ActorQuorum.Cli.Clusters;
 /// A child process that runs one node of <c>aq cluster</c>. Its output is relayed to the cluster's merged log, and it exits when the parent
 /// process does.
 /// </summary>
-internal sealed class ChildNode
+internal sealed class ChildNode(string name, ClusterFiles files, bool debug, MergedLog log)
 {
     /// <summary>A hidden option that <c>cluster</c> passes to its child processes, so that they exit when it does.</summary>
     public const string FollowInput = "--follow-stdin";
 
-    private readonly string _name;
-    private readonly ClusterFiles _files;
-    private readonly bool _debug;
-    private readonly MergedLog _log;
     private readonly TaskCompletionSource<int> _exited = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();
     private Process? _process;
     private bool _isStopping;
     private bool _isKilled;
-
-    public ChildNode(string name, ClusterFiles files, bool debug, MergedLog log)
-    {
-        _name = name;
-        _files = files;
-        _debug = debug;
-        _log = log;
-    }
 
     /// <summary>Completes with the exit code after all output has been relayed.</summary>
     public Task<int> Exited => _exited.Task;
@@ -37,7 +25,7 @@ internal sealed class ChildNode
     /// Starts the process from a dedicated thread. The thread must outlive the process, because Linux sends the parent-death signal
     /// when the creating thread exits.
     /// </summary>
-    public void Start() => new Thread(RunToEnd) { IsBackground = true, Name = _name }.Start();
+    public void Start() => new Thread(RunToEnd) { IsBackground = true, Name = name }.Start();
 
     /// <summary>Asks the process to stop by closing its standard input.</summary>
     public void RequestStop()
@@ -92,14 +80,14 @@ internal sealed class ChildNode
         }
         catch (Exception e)
         {
-            _exited.TrySetException(new CommandFailedException($"cannot run node {_name}: {e.Message}", e));
+            _exited.TrySetException(new CommandFailedException($"cannot run node {name}: {e.Message}", e));
         }
     }
 
     private ProcessStartInfo StartInfo()
     {
         var start = ThisProgram.StartInfo(
-            ["run", "-c", _files.GetConfigPath(_name), FollowInput, .. _debug ? ["-d"] : Array.Empty<string>()]);
+            ["run", "-c", files.GetConfigPath(name), FollowInput, .. debug ? ["-d"] : Array.Empty<string>()]);
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
@@ -123,11 +111,11 @@ internal sealed class ChildNode
     private void Relay(string? line)
     {
         if (line is not null)
-            _log.Relay(_name, line);
+            log.Relay(name, line);
     }
 
-    private void ReportUnexpectedExit(int exitCode) => _log.WriteOwnMessage(
-        "WRN", $"{_name} has exited ({Describe(exitCode)}). Start it again with: {_files.CommandFor("start", _name)}");
+    private void ReportUnexpectedExit(int exitCode) => log.WriteOwnMessage(
+        "WRN", $"{name} has exited ({Describe(exitCode)}). Start it again with: {files.CommandFor("start", name)}");
 
     // .NET reports a signal as 128 + signal, like a shell.
     private static string Describe(int exitCode) => exitCode switch

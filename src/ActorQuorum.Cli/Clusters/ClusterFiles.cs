@@ -112,8 +112,8 @@ internal sealed class ClusterFiles
     private string NodeConfig(string name)
     {
         var data = Path.Combine(_directory, name)
-            .Replace("\\", "\\\\", StringComparison.Ordinal)
-            .Replace("\"", "\\\"", StringComparison.Ordinal);
+            .Replace("\\", "\\\\")
+            .Replace("\"", "\\\"");
         return $"include \"cluster.conf\"\nactorquorum.node {{ name = {name}, data-dir = \"{data}\" }}\n";
     }
 

@@ -72,7 +72,7 @@ internal sealed class JournalChecks(
         {
             var isReachable = cluster.Endpoints.Count > 0 || connection.Router.Connections.IsConfigured(cluster.Name);
             var lacksLogin = EtcdErrors.Mentions(cluster.Problem?.Message, ErrorCode.NoUser)
-                || cluster.Problem?.Message.Contains(JournalConnection.NoCertificateAdvice, StringComparison.Ordinal) == true;
+                || cluster.Problem?.Message.Contains(JournalConnection.NoCertificateAdvice) == true;
             if (cluster.Problem is { } problem && isReachable && !lacksLogin)
                 check.Fail($"{problem.Message.TrimEnd('.')}.", $"Until then, only this cluster's slices of '{prefix}' are unavailable.");
 

@@ -108,7 +108,7 @@ internal sealed class NetworkFlags(FlagTranslation translation)
     {
         var limits = new[] { _flags["host-whitelist"], _flags["cors"] }.OfType<FlagValue>().Where(v => !v.Items.Contains("*")).ToArray();
         var hosts = limits.SelectMany(limit => limit.Items)
-            .Select(item => item.Contains("://", StringComparison.Ordinal) && Uri.TryCreate(item, UriKind.Absolute, out var origin)
+            .Select(item => item.Contains("://") && Uri.TryCreate(item, UriKind.Absolute, out var origin)
                 ? origin.Host
                 : item)
             .Concat(advertised.Select(url => url.Host));

@@ -29,7 +29,7 @@ internal sealed class ConfigurationOptions : IOptionGroup
 
     public ConfigurationOptions() => _settings.Validators.Add(result =>
     {
-        if (result.Tokens.Any(token => token.Value.IndexOf('=', StringComparison.Ordinal) < 1))
+        if (result.Tokens.Any(token => token.Value.IndexOf('=') < 1))
             result.AddError("--set needs KEY=VALUE, such as election.timeout=1s.");
     });
 

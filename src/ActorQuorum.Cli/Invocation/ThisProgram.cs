@@ -31,7 +31,7 @@ internal static class ThisProgram
     }
 
     private static string Quote(string word) =>
-        !OperatingSystem.IsWindows() && word.AsSpan().ContainsAny("$`\"\\!") ? $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"
+        !OperatingSystem.IsWindows() && word.AsSpan().ContainsAny("$`\"\\!") ? $"'{word.Replace("'", @"'\''")}'"
         : word.Any(" '&;|<>()*?[]{}#".Contains) ? $"\"{word}\""
         : word;
 }

@@ -128,7 +128,6 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         }
     }
 
-    /// <summary>Whether authentication is enabled.</summary>
     public async Task<bool> HasAuthenticationAsync()
     {
         try

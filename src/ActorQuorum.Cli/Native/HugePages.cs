@@ -29,7 +29,7 @@ internal static partial class HugePages
     /// <param name="program">The path of this program.</param>
     public static IEnumerable<(nuint Start, nuint End)> FindRanges(string policy, IEnumerable<string> maps, string program)
     {
-        if (policy.Contains("[never]", StringComparison.Ordinal)) yield break;
+        if (policy.Contains("[never]")) yield break;
         nuint programEnd = 0;
         foreach (var line in maps)
         {

@@ -64,7 +64,7 @@ internal sealed class VotingProcess
 
     /// <summary>Returns the exception's message without the parameter name, which means nothing to users.</summary>
     public static string GetMessage(ArgumentException error) =>
-        error.Message.Replace($" (Parameter '{error.ParamName}')", "", StringComparison.Ordinal);
+        error.Message.Replace($" (Parameter '{error.ParamName}')", "");
 
     private async Task<int> ServeAsync(StopRequests stop, ServiceManager service)
     {

@@ -32,7 +32,7 @@ internal sealed class DiscardOptions : IOptionGroup
     public List<LostKey> Choose(ParseResult parsed, OfflineNodeStore.StoredState state, string nodeName)
     {
         var lost = state.FindLostKeys();
-        var names = (parsed.GetValue(_keys) ?? []).ToHashSet(StringComparer.Ordinal);
+        var names = (parsed.GetValue(_keys) ?? []).ToHashSet();
 
         // Salvage is set if the key index itself is corrupt, and describes what could still be read.
         if (state.Salvage is not null) Describe(state, state.Salvage);

@@ -63,7 +63,7 @@ internal static class ProjectionOutput
         var advice = new OperatorAdvice(first.Name, first.Cluster.Keys.Prefix);
         var stopReason = registrations.Select(advice.DescribeStop).FirstOrDefault(text => text is not null);
         var reported = registrations.Select(registration => registration.Problem).FirstOrDefault(text => text.Length > 0);
-        if (report.Next is { } failing && reported?.Contains($"offset {failing.Offset}:", StringComparison.Ordinal) == true)
+        if (report.Next is { } failing && reported?.Contains($"offset {failing.Offset}:") == true)
         {
             var what = failing.IsErasureNotice ? "the erasure" : $"event {failing.Event.SequenceNr}";
             reported += $" That offset is {what} of '{failing.PersistenceId}'.";

@@ -18,7 +18,7 @@ internal sealed record ReportedAlarm(string Name, ulong MemberId)
     {
         var start = error.IndexOf(NamePrefix, StringComparison.Ordinal);
         if (start < 0 || error.StartsWith("actorquorum:", StringComparison.Ordinal)) return null;
-        var member = error[..start].Replace(MemberPrefix, "", StringComparison.Ordinal);
+        var member = error[..start].Replace(MemberPrefix, "");
         var memberId = ulong.TryParse(member, CultureInfo.InvariantCulture, out var number) ? number : 0;
         return new(error[(start + NamePrefix.Length)..].Trim(), memberId);
     }

@@ -12,7 +12,7 @@ internal static class Comparison
     /// <exception cref="FormatException">The line is not a comparison.</exception>
     public static Compare Parse(string line, Keyspace keys)
     {
-        var open = line.IndexOf('(', StringComparison.Ordinal);
+        var open = line.IndexOf('(');
         if (open < 0) throw Malformed();
         var (key, close) = ReadOperand(line, open + 1, ')');
         if (close >= line.Length || line[close] != ')') throw Malformed();

@@ -12,12 +12,6 @@ internal static class Txn
 {
     public const int MaxFlatOperations = TxnFields.OperationLimit;
 
-    /// <summary>
-    /// The number of operations in each nested transaction. As in etcd, a parent and each of its children share one operation limit, so
-    /// each gets half.
-    /// </summary>
-    private const int GroupSize = MaxFlatOperations / 2;
-
     public static Compare ModifiedAt(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Mod, Result = CompareResult.Equal, ModRevision = revision };
 
@@ -47,8 +41,6 @@ internal static class Txn
         Value = ByteString.CopyFrom([.. Head.Encode(head - 1).Span, .. Enumerable.Repeat(byte.MaxValue, 2 * sizeof(long))]),
     };
 
-    public static RequestOp Get(ByteString key) => new() { RequestRange = new() { Key = key } };
-
     public static RequestOp Put(ByteString key, ByteString value) => new() { RequestPut = new() { Key = key, Value = value } };
 
     public static RequestOp Delete(ByteString key) => new() { RequestDeleteRange = new() { Key = key } };
@@ -57,9 +49,4 @@ internal static class Txn
         new() { RequestDeleteRange = new() { Key = Wrap(keys.Start), RangeEnd = Wrap(keys.RangeEnd) } };
 
     public static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
-
-    /// <summary>Returns the operations, in nested transactions if there are too many for one. At most 4,096 fit.</summary>
-    public static IEnumerable<RequestOp> NestIfNeeded(List<RequestOp> operations) => operations.Count <= MaxFlatOperations
-        ? operations
-        : operations.Chunk(GroupSize).Select(group => new RequestOp { RequestTxn = new() { Success = { group } } });
 }

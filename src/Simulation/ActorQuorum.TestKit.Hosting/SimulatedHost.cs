@@ -128,5 +128,5 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime, IDi
     /// <summary>Whether the host is being run until it stops, as by <c>app.Run()</c>, and not only started.</summary>
     private static bool IsInRunAsync() => new StackTrace().GetFrames().Any(frame => frame.GetMethod() is { DeclaringType: { } type } method
         && (type.DeclaringType ?? type) == typeof(HostingAbstractionsHostExtensions)
-        && $"{type.Name}.{method.Name}".Contains(nameof(HostingAbstractionsHostExtensions.RunAsync), StringComparison.Ordinal));
+        && $"{type.Name}.{method.Name}".Contains(nameof(HostingAbstractionsHostExtensions.RunAsync)));
 }

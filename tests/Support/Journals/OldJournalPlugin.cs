@@ -16,6 +16,14 @@ internal static class OldJournalPlugin
 {
     private static readonly CommandResult s_done = new(0, null, 0, new[] { (byte)ChangeResult.Done });
 
+    /// <summary>
+    /// Returns the operations, in nested transactions if there are too many for one. As in etcd, a parent and each of its children share
+    /// one operation limit, so each child gets half.
+    /// </summary>
+    public static IEnumerable<RequestOp> NestIfNeeded(List<RequestOp> operations) => operations.Count <= Txn.MaxFlatOperations
+        ? operations
+        : operations.Chunk(Txn.MaxFlatOperations / 2).Select(group => new RequestOp { RequestTxn = new() { Success = { group } } });
+
     /// <summary>Like <see cref="AppendBatch.Begin"/>, but with only the flags that a feature level has.</summary>
     public static PackedWriter BeginAppend(PersistenceKeys keys, int records, IndexPacking packing, int level, long? shareId = null)
     {
@@ -80,7 +88,7 @@ internal static class OldJournalPlugin
             }
 
             if (puts.Count == 1) continue;
-            var txn = new TxnRequest { Compare = { Txn.ModifiedBefore(keys.LastWrite, epoch.End) }, Success = { Txn.NestIfNeeded(puts) } };
+            var txn = new TxnRequest { Compare = { Txn.ModifiedBefore(keys.LastWrite, epoch.End) }, Success = { NestIfNeeded(puts) } };
             if (cluster.Propose(Command.Encode(CommandKind.Txn, txn)) is { IsSuccess: false } failure) return failure;
         }
 

@@ -76,7 +76,7 @@ internal static class HealthCommand
 
         // Print each problem once, because several members can report the same one. Skip problems that a failure above already quotes.
         foreach (var problem in results.SelectMany(result => result.Health.Problems).Distinct())
-            if (!results.Any(result => result.Health.Failure?.Contains(problem, StringComparison.Ordinal) == true))
+            if (!results.Any(result => result.Health.Failure?.Contains(problem) == true))
                 TerminalText.WriteLine(problem);
     }
 

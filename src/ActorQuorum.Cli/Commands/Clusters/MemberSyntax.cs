@@ -58,7 +58,7 @@ internal static class MemberSyntax
 
     private static AddedMember? Parse(string word, ArgumentResult result)
     {
-        var equals = word.IndexOf('=', StringComparison.Ordinal);
+        var equals = word.IndexOf('=');
         var addresses = equals < 0 ? [] : word[(equals + 1)..].Split(',');
         if (equals <= 0 || addresses.Length > 2 || MembersReader.ValidateName(word[..equals]) is not null
             || addresses.Any(address => ToUrl(address) is null))

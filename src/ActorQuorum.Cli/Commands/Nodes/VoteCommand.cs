@@ -211,7 +211,7 @@ internal static class VoteCommand
     }
 
     private static string Quote(string path) =>
-        $"\"{path.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+        $"\"{path.Replace("\\", "\\\\").Replace("\"", "\\\"")}\"";
 
     /// <summary>
     /// Validates the role scripts (the programs that run when the node becomes master or slave) here, so that errors refer to command-line

@@ -28,7 +28,7 @@ internal sealed class DurationOption : Option<TimeSpan?>
     private TimeSpan? Parse(ArgumentResult result)
     {
         var text = result.Tokens[0].Value;
-        var withUnit = text.Length > 0 && char.IsAsciiDigit(text[^1]) && !text.Contains(':', StringComparison.Ordinal) ? text + "s" : text;
+        var withUnit = text.Length > 0 && char.IsAsciiDigit(text[^1]) && !text.Contains(':') ? text + "s" : text;
         if (!Durations.TryParse(withUnit, out var duration))
             result.AddError($"{Name}: '{text}' is not a duration such as 500ms, 10s, 2m or 1h.");
         else if (duration < _min || duration > _max)

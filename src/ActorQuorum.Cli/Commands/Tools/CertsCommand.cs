@@ -140,7 +140,7 @@ internal static class CertsCommand
 
     private static Node? Parse(string word, Action<string> fail)
     {
-        var equals = word.IndexOf('=', StringComparison.Ordinal);
+        var equals = word.IndexOf('=');
         var hosts = equals < 0 ? [] : word[(equals + 1)..].Split(',', StringSplitOptions.RemoveEmptyEntries);
         hosts = Array.ConvertAll(hosts, host => host.Trim('[', ']'));
         if (equals > 0 && hosts.Length > 0 && MembersReader.ValidateName(word[..equals]) is null && hosts.All(IsHost))

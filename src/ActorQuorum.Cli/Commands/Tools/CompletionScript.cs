@@ -10,7 +10,7 @@ internal static class CompletionScript
 
     public static string For(string shell, string program) =>
         (shell switch { "bash" => Bash, "zsh" => Zsh, "pwsh" => PowerShell, _ => Fish })
-            .Replace("{program}", program, StringComparison.Ordinal)
+            .Replace("{program}", program)
             .ReplaceLineEndings("\n");
 
     private const string Bash = """

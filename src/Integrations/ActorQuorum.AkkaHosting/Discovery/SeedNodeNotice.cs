@@ -31,6 +31,6 @@ internal sealed class SeedNodeNotice : LoggerFactoryLogger
 
     protected override void Log(LogEvent log, ActorPath path)
     {
-        if (log is not Info || log.Message?.ToString()?.Contains(Text, StringComparison.Ordinal) != true) base.Log(log, path);
+        if (log is not Info || log.Message?.ToString()?.Contains(Text) != true) base.Log(log, path);
     }
 }

@@ -15,7 +15,7 @@ internal static class ResolverSettings
     /// "a".
     /// </summary>
     public static string GetLockName(string leaseName) =>
-        leaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
+        leaseName.Replace("%", "%25").Replace("/", "%2F");
 
     /// <summary>Returns the name of the resolver's lease, or null if the resolver does not use a quorum lease.</summary>
     public static string? FindLeaseName(ActorSystem system)

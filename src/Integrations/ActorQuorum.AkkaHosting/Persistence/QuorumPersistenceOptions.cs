@@ -18,7 +18,7 @@ public sealed class QuorumPersistenceOptions
     public string Identifier
     {
         get;
-        set => field = PersistenceKeys.IsName(value) && !value.Contains('.', StringComparison.Ordinal)
+        set => field = PersistenceKeys.IsName(value) && !value.Contains('.')
             ? value
             : throw new ArgumentException($"'{value}' is not an identifier: use 1 to 64 letters, digits, hyphens and underscores.");
     } = PluginSettings.DefaultIdentifier;

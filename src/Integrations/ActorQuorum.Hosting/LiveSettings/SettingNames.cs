@@ -91,7 +91,7 @@ internal sealed class SettingNames(JsonSettings json)
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
         {
             var text = ReadText(entry.Value);
-            if (text.Contains('\uFFFD', StringComparison.Ordinal) && !Utf8.IsValid(entry.Value.Span))
+            if (text.Contains('\uFFFD') && !Utf8.IsValid(entry.Value.Span))
                 warnings.Add($"'{entry.Key}' has bytes that are not valid UTF-8, which are read as U+FFFD: store the value as UTF-8");
             var values = TryExpand(name, text, ref lengthBudget, out var isArray, out var problem);
 

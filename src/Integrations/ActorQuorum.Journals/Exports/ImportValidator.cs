@@ -12,7 +12,7 @@ internal sealed class InvalidLineException(ExportItem item, string problem) : Ex
     public ExportItem Item => item;
 }
 
-/// <summary>What an import knows about one persistence ID: its state in the journal, and a summary of its lines in the file.</summary>
+/// <summary>One persistence ID's state in the journal, and a summary of its lines in the import file.</summary>
 internal sealed class ImportedId(IdLocation location)
 {
     public IdLocation Location => location;

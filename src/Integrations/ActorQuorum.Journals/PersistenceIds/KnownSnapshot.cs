@@ -26,7 +26,6 @@ internal sealed record KnownSnapshot(
     /// </summary>
     public DeletedSnapshots? Deleted { get; init; }
 
-    /// <summary>The client for the cluster that stores the snapshot.</summary>
     public JournalClusterClient Cluster => Router.Topology!.Clusters[ClusterIndex];
 
     /// <summary>Whether the snapshot is in the same cluster and under the same key prefix as <paramref name="cluster"/>.</summary>

@@ -155,7 +155,6 @@ internal sealed class MultiClusterWriter(JournalRouter router, IndexPacking pack
         }
     }
 
-    /// <summary>The write pipeline of one cluster.</summary>
     private sealed class ClusterPipeline
     {
         private readonly Lock _gate = new();

@@ -112,7 +112,7 @@ internal sealed record MultiClusterQueries(JournalRouter Router, bool IsLive)
     }
 
     /// <summary>
-    /// Returns the persistence IDs. Each is listed by the cluster in which it began, so a change of the map only adds clusters, without
+    /// Returns the persistence IDs. Each ID is listed by the cluster in which it began, so a change of the map only adds clusters, without
     /// restarting the query.
     /// </summary>
     public async IAsyncEnumerable<IEnumerable<string>> PersistenceIdsAsync(

@@ -80,7 +80,7 @@ internal sealed class JournalClusterGateway(string name, bool hasMap, Func<IStor
 
         if (result.IsSuccess && Replacement is { } check) await check.OnResponseAsync(isWrite: consistency is null).AnyContext();
         if (result.Error is not { } error) return result;
-        if (error.Contains(JournalRoutingGuard.Misrouted.Error, StringComparison.Ordinal))
+        if (error.Contains(JournalRoutingGuard.Misrouted.Error))
         {
             await onMisrouted().AnyContext();
             throw new StaleRouteException();

@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Actors;
 /// </summary>
 internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
 {
-    private readonly Dictionary<string, SimulatedSystem> _systems = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SimulatedSystem> _systems = [];
 
     public Links<string> Links { get; } = new(simulation);
 

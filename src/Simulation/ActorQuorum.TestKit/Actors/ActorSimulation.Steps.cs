@@ -33,7 +33,7 @@ public sealed partial class ActorSimulation
         _currentMailbox = work as Mailbox;
 
         // Leave Akka's system actors out of the trace. Their names come from a process-wide counter and differ from run to run.
-        if (AkkaInternals.FindPath(work)?.ToString() is not { } path || path.Contains("/system/", StringComparison.Ordinal)) return;
+        if (AkkaInternals.FindPath(work)?.ToString() is not { } path || path.Contains("/system/")) return;
         Core.Trace.Mix((ulong)Now.Ticks);
         foreach (var letter in path) Core.Trace.Mix(letter);
         if (Trace is not null) Core.Trace.AddUnhashed(Now, $"{nameof(TraceKind.Turn)} {path}");

@@ -36,7 +36,7 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
         var callsToSkip = random.Below(MaxSkippedCalls);
         node.Disk.LosesPowerAt = call =>
         {
-            var isTarget = SimulatedProcess.Running == node.Process && call.Contains(word, StringComparison.Ordinal);
+            var isTarget = SimulatedProcess.Running == node.Process && call.Contains(word);
             if (!isTarget || !mayFail() || callsToSkip-- > 0) return false;
             cluster.TraceFault($"the power of {node.Name} fails before it can {call.Replace('\\', '/')}");
             failed();

@@ -96,7 +96,6 @@ internal sealed class SimulatedProcess
     /// <summary>Called after each step of this process. The invariants are checked here.</summary>
     public Action? Stepped { get; set; }
 
-    /// <summary>Called before a mailbox runs.</summary>
     public Action<IRunnable>? BeforeMailboxRuns { get; init; }
 
     /// <summary>Returns false to discard work. The argument is the mailbox to run, or null for a timer.</summary>

@@ -10,7 +10,7 @@ namespace ActorQuorum.TestKit.Programs;
 /// </summary>
 internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts coverage)
 {
-    private readonly Dictionary<string, History> _histories = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, History> _histories = [];
     private readonly HashSet<long> _revocableLeases = [];
     private readonly HashSet<ByteString> _deletableKeys = [];
 

@@ -48,7 +48,7 @@ internal sealed class UserSite
         : error.Message;
 
     /// <summary>Whether the call went through a library type whose full name contains this text.</summary>
-    public bool GoesThrough(string type) => _calledTypes.Exists(called => called.Contains(type, StringComparison.Ordinal));
+    public bool GoesThrough(string type) => _calledTypes.Exists(called => called.Contains(type));
 
     public override string ToString()
     {

@@ -112,7 +112,7 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused)
         {
-            var isExplained = e.Message.Contains($"'{Name}'", StringComparison.Ordinal);
+            var isExplained = e.Message.Contains($"'{Name}'");
             Require(isExplained, "RestoresAreNamed", $"{Name} is restored: {e.Message}");
         }
     }

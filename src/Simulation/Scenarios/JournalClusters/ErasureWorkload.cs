@@ -53,7 +53,7 @@ internal sealed class ErasureWorkload(ClusterSet clusters, EventLedger ledger)
             foreach (var (node, path) in cluster.Nodes.SelectMany(node => node.Disk.Paths, (node, path) => (node, path)))
             {
                 var text = Encoding.Latin1.GetString(node.Disk.Bytes(path));
-                var found = Array.Find([secret, id], part => text.Contains(part, StringComparison.Ordinal));
+                var found = Array.Find([secret, id], part => text.Contains(part));
                 Require(found is null, "ErasedBytesAreGone", $"{path} of {node.Name} in cluster {name} still has '{found}'");
             }
         }

@@ -100,7 +100,7 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
 
         // These errors are expected: a lease can expire before its put arrives, and a retried grant, revocation or compaction may already
         // have been applied.
-        var isExpected = result.IsSuccess || request is CompactionRequest || result.Error!.Contains("lease", StringComparison.Ordinal);
+        var isExpected = result.IsSuccess || request is CompactionRequest || result.Error!.Contains("lease");
         if (!isExpected) throw new GuaranteeViolationException("ValidRequestsSucceed", $"a {request.Descriptor.Name}: {result.Error}");
     }
 

@@ -73,7 +73,7 @@ internal sealed class PressureRun
         }
         catch (GuaranteeViolationException violation)
         {
-            _context.Report(violation.Guarantee, $"{violation.Message.Replace($"{violation.Guarantee}: ", "", StringComparison.Ordinal)}");
+            _context.Report(violation.Guarantee, $"{violation.Message.Replace($"{violation.Guarantee}: ", "")}");
         }
         catch (TimeoutException timeout)
         {

@@ -31,7 +31,7 @@ internal static class QueryPagingProperties
             {
                 var puts = records.Select((record, position) => Txn.Put(
                     s_keys.IndexKey(null, number, KeyName.Of($"{random.Next(99)}"), record), epoch.EncodeIndexValue(position)));
-                await node.Store.CommitAsync(new TxnRequest { Success = { Txn.NestIfNeeded([.. puts]) } }, default);
+                await node.Store.CommitAsync(new TxnRequest { Success = { OldJournalPlugin.NestIfNeeded([.. puts]) } }, default);
                 stored.AddRange(records.Select(record => (number, node.Revision, (long)record)));
             }
         }

@@ -46,7 +46,7 @@ internal sealed class PluginSettings(Config config, string section)
     public static Config GetDefaults(string identifier)
     {
         using var reader = new StreamReader(typeof(PluginSettings).Assembly.GetManifestResourceStream("persistence.conf")!);
-        return ConfigurationFactory.ParseString(reader.ReadToEnd().Replace(DefaultIdentifier, identifier, StringComparison.Ordinal));
+        return ConfigurationFactory.ParseString(reader.ReadToEnd().Replace(DefaultIdentifier, identifier));
     }
 
     public int GetSize(string key) => _config.GetByteSize(key) is long size and >= MinBytes and <= MaxBytes

@@ -64,7 +64,7 @@ internal static partial class RawPayloadSystem
 
     /// <summary>Whether an error was caused by passing a <see cref="StoredPayload"/> where the deserialized object is required.</summary>
     public static bool NeedsObject(Exception error) =>
-        error.InnerException is ArgumentException cause && cause.Message.Contains(nameof(StoredPayload), StringComparison.Ordinal);
+        error.InnerException is ArgumentException cause && cause.Message.Contains(nameof(StoredPayload));
 
     [GeneratedRegex(@"Cannot find serializer with id \[(-?[0-9]{1,10})\]")]
     private static partial Regex UnknownSerializer();

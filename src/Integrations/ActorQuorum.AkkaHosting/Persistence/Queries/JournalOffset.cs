@@ -35,7 +35,7 @@ public sealed class JournalOffset : Offset
     {
         if (string.IsNullOrWhiteSpace(text)) return NoOffset();
         var position = ParsePosition(text);
-        return text.Contains(':', StringComparison.Ordinal) ? new JournalOffset(position) : Sequence(position.GetOffset(0));
+        return text.Contains(':') ? new JournalOffset(position) : Sequence(position.GetOffset(0));
     }
 
     /// <summary>

@@ -27,7 +27,6 @@ internal static class SlicePositions
 
         public JournalPosition At(int slice) => positions.Find(position => position.Slices.Contains(slice))!;
 
-        /// <summary>Restricts the positions to the slices from <paramref name="first"/> to <paramref name="last"/>.</summary>
         public List<JournalPosition> Restrict(int first, int last) =>
         [
             .. positions.Where(position => position.Slices.Last >= first && position.Slices.First <= last).Select(position =>

@@ -48,7 +48,6 @@ internal sealed class SimulationThread(Simulation simulation)
 
     public ExecutionContext Context => field ??= CreateContext();
 
-    /// <summary>Runs a step of a program.</summary>
     public void Run(Action step) => ExecutionContext.Run(Context, static step => ((Action)step!)(), step);
 
     /// <summary>
@@ -60,7 +59,7 @@ internal sealed class SimulationThread(Simulation simulation)
         if (IsCurrent) return true;
         if (_foreignStack is not null) return false;
         var stack = Environment.StackTrace;
-        if (!IgnoresRealTimers || !stack.Contains("System.Threading.TimerQueueTimer", StringComparison.Ordinal))
+        if (!IgnoresRealTimers || !stack.Contains("System.Threading.TimerQueueTimer"))
             _foreignStack = $"'{Thread.CurrentThread.Name ?? "a new Thread"}'\n{stack}";
         return false;
     }
@@ -72,7 +71,7 @@ internal sealed class SimulationThread(Simulation simulation)
     /// </summary>
     private static bool IsHarmless() =>
         s_harmlessThreadNames.Contains(Thread.CurrentThread.Name)
-        || (OperatingSystem.IsWindows() && Environment.StackTrace.Contains("IOCompletionPoller", StringComparison.Ordinal));
+        || (OperatingSystem.IsWindows() && Environment.StackTrace.Contains("IOCompletionPoller"));
 
     private ExecutionContext CreateContext()
     {

@@ -7,20 +7,14 @@ namespace ActorQuorum.TestKit.Cluster.Recording;
 /// One virtual second of a simulation's recording, as JSON: the cluster's state at its start, and the events during it. Each slice has its
 /// own state, so the replay page can start at any slice. Events beyond the size limit are dropped.
 /// </summary>
-internal sealed class RecordedSlice
+internal sealed class RecordedSlice(TimeSpan start, object state)
 {
     private const int MaxBytes = 8 << 20;
 
     private readonly ArrayBufferWriter<byte> _events = new();
-    private readonly byte[] _state;
+    private readonly byte[] _state = RecordedJson.Serialize(state);
 
-    public RecordedSlice(TimeSpan start, object state)
-    {
-        Start = start;
-        _state = RecordedJson.Serialize(state);
-    }
-
-    public TimeSpan Start { get; }
+    public TimeSpan Start => start;
 
     public int SizeBytes => _state.Length + _events.WrittenCount;
 

@@ -101,7 +101,7 @@ internal static class SeededTest
 
     public static SimulationFailedException CreateFailure(SimulatedCluster cluster, string description, Exception? cause = null)
     {
-        var warnings = cluster.Warnings.Where(warning => !description.Contains(warning, StringComparison.Ordinal));
+        var warnings = cluster.Warnings.Where(warning => !description.Contains(warning));
         var events = cluster.HasUserCode
             ? $"{TimelineText.Render(cluster.Simulation.Timeline)}\n{DescribeKeys(cluster)}"
             : string.Join('\n', cluster.LastEvents);

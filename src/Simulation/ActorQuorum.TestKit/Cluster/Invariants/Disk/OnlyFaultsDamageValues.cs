@@ -28,6 +28,6 @@ internal sealed class OnlyFaultsDamageValues(ValueCounts coverage) : ClusterInva
     public override void Crashed(SimulatedNode node)
     {
         _lastSeen.Remove(node.Number);
-        if (node.Failure?.Message.Contains(ValueFiles.Suffix, StringComparison.Ordinal) == true) coverage.FailedFlushes++;
+        if (node.Failure?.Message.Contains(ValueFiles.Suffix) == true) coverage.FailedFlushes++;
     }
 }
