@@ -235,8 +235,7 @@ internal sealed partial class LoadConnection
         if (status != 0)
         {
             _hasFailed = true;
-            Counts.RecordFailure(
-                $"{_target.Address}: {message ?? $"gRPC status {status}"}", 1);
+            Counts.RecordFailure($"{_target.Address}: {message ?? $"gRPC status {status}"}", 1);
         }
 
         // A response that is shorter than a value means that the key was not found.

@@ -86,8 +86,7 @@ internal sealed class ChildNode(string name, ClusterFiles files, bool debug, Mer
 
     private ProcessStartInfo StartInfo()
     {
-        var start = ThisProgram.StartInfo(
-            ["run", "-c", files.GetConfigPath(name), FollowInput, .. debug ? ["-d"] : Array.Empty<string>()]);
+        var start = ThisProgram.StartInfo(["run", "-c", files.GetConfigPath(name), FollowInput, .. debug ? ["-d"] : Array.Empty<string>()]);
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;

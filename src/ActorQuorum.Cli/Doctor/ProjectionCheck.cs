@@ -30,7 +30,7 @@ internal static class ProjectionCheck
                 check.Fail($"{subject} holds {Show.Size(keptBytes)}.", advice.Abandoned);
             if (advice.FindDefects([.. perCluster]) is { } defects) check.Fail($"{subject} may have a wrong read model.", defects);
 
-            // A halt is a stop that waits for an operator. Starting and catching up are not problems.
+            // Starting and catching up are not problems.
             var problem = perCluster.Select(registration => advice.DescribeStop(registration) ?? registration.Problem)
                 .FirstOrDefault(text => text is not ("" or ProjectionStatus.Starting or ProjectionStatus.CatchingUp));
             if (problem is not null) check.Fail($"{subject} does not keep up.", problem);

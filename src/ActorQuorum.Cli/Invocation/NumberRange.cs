@@ -5,6 +5,5 @@ internal static class NumberRange
 {
     public static int Check(string option, int value, int min, int max) => value >= min && value <= max
         ? value
-        : throw CommandFailedException.Usage(
-            $"{option} {value} is out of range: {min} to {max}.");
+        : throw CommandFailedException.Usage($"{option} {value} is out of range: {min} to {max}.");
 }

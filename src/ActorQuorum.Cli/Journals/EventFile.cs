@@ -96,7 +96,7 @@ internal static class EventFile
         new(GetCount(json, name), Get(json, "last_writer", "a whole number", value => value.GetInt32()));
 
     private static long GetCount(JsonElement json, string name) =>
-        Get(json, name, "a whole number from 0", value => value.GetInt64() is >= 0 and var number ? number : throw new FormatException());
+        Get(json, name, "a whole number from 0", value => value.GetInt64() >= 0 ? value.GetInt64() : throw new FormatException());
 
     private static T Get<T>(JsonElement json, string name, string expected, Func<JsonElement, T> read)
     {

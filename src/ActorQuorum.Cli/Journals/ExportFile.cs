@@ -43,10 +43,10 @@ internal static class ExportFile
             throw new CommandFailedException($"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
         await stream.FlushAsync();
         if (id is not null) await ProjectionOutput.WarnOfRetainedEventsAsync(router, id);
-        if (id is not null && counts.Snapshots == 0 && trailer is { NeedsSnapshot: false, Deleted.SequenceNr: > 0 and var deleted })
+        if (id is not null && counts.Snapshots == 0 && trailer is { NeedsSnapshot: false, Deleted.SequenceNr: > 0 })
         {
             ErrorLine.Write(
-                $"The file has only {counts.Events} of the events 1 to {deleted + counts.Events}, and no snapshots. "
+                $"The file has only {counts.Events} of the events 1 to {trailer.Deleted.SequenceNr + counts.Events}, and no snapshots. "
                 + "The others are deleted.");
         }
 

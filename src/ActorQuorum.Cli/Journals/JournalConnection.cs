@@ -100,15 +100,15 @@ internal sealed class JournalConnection : IDisposable
     /// </summary>
     private static async Task<(string Name, JournalMap? Map, bool IsRestored)> IdentifyAsync(QuorumStore store, PersistenceKeys keys)
     {
-        // One range read returns two adjacent keys: this cluster's own record (its share of the journal), and the cluster map.
+        // One range read returns two adjacent keys: this cluster's slice assignment, and the cluster map.
         var both = StoreReader.Request(keys.All with { Start = keys.Share.Memory }, limit: 2);
         var (found, _) = await store.RangeAsync(both, CancellationToken.None);
         if (found.Kvs is not [var stored, var entry] || stored.Key != keys.Share) return (JournalMap.FirstClusterName, null, false);
         var map = JournalMap.Decode(entry.Key.Span, entry.Value.Span);
-        var share = JournalShare.Decode(stored.Key.Span, stored.Value.Span);
-        var number = map.Find(share.Id);
+        var assignment = JournalShare.Decode(stored.Key.Span, stored.Value.Span);
+        var number = map.Find(assignment.Id);
 
         // A cluster that is still being added is not in the map yet. "(new)" is not a valid name, so it cannot collide.
-        return (number < 0 ? "(new)" : map.Clusters[number].Name, map, share.RaftId != (long)found.Header.ClusterId);
+        return (number < 0 ? "(new)" : map.Clusters[number].Name, map, assignment.RaftId != (long)found.Header.ClusterId);
     }
 }

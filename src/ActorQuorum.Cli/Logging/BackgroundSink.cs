@@ -70,9 +70,13 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         foreach (var logEvent in _queue.GetConsumingEnumerable())
         {
             if (!TryUse(() => _inner.Emit(logEvent)))
+            {
                 Interlocked.Increment(ref _dropped);
-            else if (Volatile.Read(ref _dropped) is > 0 and var dropped && TryUse(() => _inner.Emit(Dropped(logEvent.Timestamp, dropped))))
-                Interlocked.Add(ref _dropped, -dropped);
+                continue;
+            }
+
+            var dropped = Volatile.Read(ref _dropped);
+            if (dropped > 0 && TryUse(() => _inner.Emit(Dropped(logEvent.Timestamp, dropped)))) Interlocked.Add(ref _dropped, -dropped);
         }
     }
 

@@ -29,7 +29,8 @@ internal sealed class OfflineNode : IOptionGroup
         var files = new LocalFileSystem();
         var root = options.DataDirectory;
         var lockPath = Path.Combine(root, DirectoryLock.LockName);
-        if (Environment.IsPrivilegedProcess && FileIdentity.FindOwner(lockPath) is > 0 and var owner)
+        var owner = Environment.IsPrivilegedProcess ? FileIdentity.FindOwner(lockPath) : 0;
+        if (owner > 0)
         {
             // A running node keeps its lock, so nothing is written, and some commands then call the node instead.
             using var directoryLock = files.TryLock(lockPath);

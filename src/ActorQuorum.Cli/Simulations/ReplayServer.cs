@@ -164,7 +164,6 @@ internal sealed class ReplayServer : IAsyncDisposable
         return double.TryParse(query[name], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value)
             && value >= 0 && value <= max
             ? value
-            : throw CommandFailedException.Usage(
-                $"{name}={query[name]} is not a number from 0 to {max}.");
+            : throw CommandFailedException.Usage($"{name}={query[name]} is not a number from 0 to {max}.");
     }
 }

@@ -39,8 +39,8 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         if (entry is null) return null;
 
         // The entry has the offset of the record's last event, so subtract the number of events that follow the wanted one.
-        return SharedIndexEntry.Read(keys.AllIndex, entry).FindAll(
-            indexEntry => indexEntry.RefersTo(id, record.LastSequenceNr)) is [var matching]
+        return SharedIndexEntry.Read(keys.AllIndex, entry)
+            .FindAll(indexEntry => indexEntry.RefersTo(id, record.LastSequenceNr)) is [var matching]
             ? matching.LastOffset - record.Events.Count(storedEvent => storedEvent.SequenceNr > sequenceNr)
             : null;
     }

@@ -84,8 +84,8 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
             writer.Number(hasSameMetadata ? 0 : 1);
             if (!hasSameMetadata)
             {
-                writer.Text(stored.WriterGuid).Text(stored.Manifest).Number((uint)stored.Payload.SerializerId).Text(
-                    stored.Payload.Manifest);
+                writer.Text(stored.WriterGuid).Text(stored.Manifest).Number((uint)stored.Payload.SerializerId)
+                    .Text(stored.Payload.Manifest);
                 writer.Number(stored.Tags.Length);
                 foreach (var tag in stored.Tags) writer.Text(tag);
             }

@@ -31,7 +31,7 @@ internal sealed record JournalPosition(SliceRange Slices, int PassedMoves, Immut
         if (ParseNumber(text) is { } offset) return After(offset);
         if (text.Split(':', 4) is not [var range, var moves, var list] || range.Split('-', 3) is not [var from, var to]) return null;
         if (ParseNumber(from) is not { } first || ParseNumber(to) is not { } last || first > last || last >= SliceRange.Count) return null;
-        if (ParseNumber(moves) is not (<= int.MaxValue and var passed)) return null;
+        if (ParseNumber(moves) is not { } passed || passed > int.MaxValue) return null;
         var offsets = Array.ConvertAll(list.Split(',', JournalMap.MaxClusters), ParseNumber);
         return offsets.Contains(null) ? null : new(new((int)first, (int)last), (int)passed, [.. offsets.OfType<long>()]);
     }

@@ -66,7 +66,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
     public async IAsyncEnumerable<IReadOnlyList<KeyValue>> ReadPagesAsync(
         RangeRequest first, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var pages = s_pager.ReadAsync(first, next => TryReadAsync(next, cancellationToken));
+        var pages = s_pager.ReadAsync(first, pageRequest => TryReadAsync(pageRequest, cancellationToken));
         await foreach (var page in pages.AnyContext())
             if (page.Kvs.Count > 0)
                 yield return page.Kvs;

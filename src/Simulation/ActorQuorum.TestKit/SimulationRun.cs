@@ -262,8 +262,6 @@ public sealed class SimulationRun
     private bool HasFinalFeatureLevel() => Cluster.Leader is { } leader
         && (Cluster.Members.Count < leader.Core.Membership.Members.Length
             || Cluster.Members.All(node => node.Level == FeatureLevel.Current));
-leader && Cluster.Members is var running
-        && (running.Count < leader.Core.Membership.Members.Length || running.All(node => node.Level == FeatureLevel.Current));
 
     /// <summary>The liveness phase: waits for the cluster to recover, then checks that all members have the same state.</summary>
     private void RequireRecovery(WindowsDisks? windows)

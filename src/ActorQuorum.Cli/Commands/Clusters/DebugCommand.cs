@@ -104,8 +104,7 @@ internal static class DebugCommand
     {
         if (dumps.Any(dump => dump.Dump is not null)) return ExitCode.Ok;
         return dumps is [var only]
-            ? throw new CommandFailedException(
-                $"{only.Address}: {only.Reason}. Is this an ActorQuorum node? Check with `aq status`.")
+            ? throw new CommandFailedException($"{only.Address}: {only.Reason}. Is this an ActorQuorum node? Check with `aq status`.")
             : ExitCode.NoQuorum;
     }
 

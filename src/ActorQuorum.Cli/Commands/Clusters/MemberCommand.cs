@@ -126,8 +126,7 @@ internal static class MemberCommand
     private static async Task<IReadOnlyList<Member>> FindAsync(EtcdClient etcd, IReadOnlyList<string> words) =>
         MemberSyntax.Find((await etcd.MembersAsync(isLinearizable: true)).Members, words);
 
-    private static Command WithChangeAction(
-        Command command, Func<ParseResult, EtcdClient, Task<ChangeResult>> change)
+    private static Command WithChangeAction(Command command, Func<ParseResult, EtcdClient, Task<ChangeResult>> change)
     {
         return command.WithClient(async (parsed, client) =>
         {

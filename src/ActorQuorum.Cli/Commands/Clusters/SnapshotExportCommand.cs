@@ -83,8 +83,7 @@ internal static class SnapshotExportCommand
         var isForeign = Directory.Exists(temporaryFolder) && Directory.EnumerateFileSystemEntries(temporaryFolder).Any()
             && !File.Exists(lockPath);
         if (isForeign || File.Exists(temporaryFolder))
-            throw CommandFailedException.Usage(
-                $"{temporaryFolder} already exists. Delete it, unless another export is running.");
+            throw CommandFailedException.Usage($"{temporaryFolder} already exists. Delete it, unless another export is running.");
         new LocalFileSystem().CreateDirectory(temporaryFolder);
         FileStream lockFile;
         try

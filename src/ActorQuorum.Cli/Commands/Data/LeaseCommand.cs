@@ -84,8 +84,7 @@ internal static class LeaseCommand
                 if (parsed.GetValue(once)) return ExitCode.Ok;
 
                 // The cap keeps the delay within what a timer supports.
-                await Task.Delay(
-                    TimeSpan.FromSeconds(Math.Min((double)renewed.TTL / KeepAlivesPerTtl, int.MaxValue / 1000)), client.Stop);
+                await Task.Delay(TimeSpan.FromSeconds(Math.Min((double)renewed.TTL / KeepAlivesPerTtl, int.MaxValue / 1000)), client.Stop);
             }
         });
     }

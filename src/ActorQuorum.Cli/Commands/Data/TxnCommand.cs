@@ -39,8 +39,11 @@ internal static class TxnCommand
                 "  failure requests   put, get or del, executed otherwise",
                 "Quote text that contains spaces. Double quotes allow the escapes \\n \\t \\r \\\" \\\\ \\xNN and \\uNNNN.",
                 "Single quotes allow no escapes.",
-            ], file, interactive, namespaceOption,
+            ],
         };
+        command.Add(file);
+        command.Add(interactive);
+        command.Add(namespaceOption);
         return command.WithClient(async (parsed, client) =>
         {
             var keys = namespaceOption.GetValue(parsed);

@@ -55,8 +55,12 @@ internal static class JournalBackupCommands
             [
                 "If you restore all clusters in one command, their endpoints are taken from the configuration files. Otherwise the "
                 + "endpoints recorded in the backup are used; to change them, pass the same --cluster options on every machine.",
-            ], folder, nodes, clusters.Clusters, intent,
+            ],
         };
+        command.Add(folder);
+        command.Add(nodes);
+        command.Add(clusters.Clusters);
+        command.Add(intent);
         command.SetAction((parsed, _) => RestoreAsync(
             parsed.GetRequiredValue(folder), parsed.GetRequiredValue(nodes), clusters.GetValue(parsed).Endpoints, intent,
             intent.GetValue(parsed)));
@@ -77,14 +81,14 @@ internal static class JournalBackupCommands
         NewFile.Check(folder);
         List<JournalConnection> connections = [.. new[] { journal.Connection, journal.SnapshotConnection }.OfType<JournalConnection>()];
 
-        // A view lists a journal's clusters (its parts) according to its stored cluster map. There is one view for the journal, and a
-        // second if the snapshot store has its own key prefix. NextMove is set while a cluster is being added.
+        // There is one topology for the journal, and a second if the snapshot store has its own key prefix. NextMove is set while a cluster
+        // is being added.
         var topologies = await Task.WhenAll(connections.Select(connection => connection.Router.RequireAllAsync(CancellationToken.None)));
         var names = topologies[0].Clusters.Select(cluster => cluster.Name).ToList();
         if (Array.Exists(topologies, topology => topology.Map?.NextMove is not null
             || !topology.Clusters.Select(cluster => cluster.Name).SequenceEqual(names)))
             throw Fail("adding a cluster has not finished for each key prefix. Run `aq journal grow` again");
-        var index = new BackupIndex(Guid.NewGuid().ToString("N"), connections.ConvertAll(next => next.Router.Keys.Prefix), []);
+        var index = new BackupIndex(Guid.NewGuid().ToString("N"), connections.ConvertAll(opened => opened.Router.Keys.Prefix), []);
         var otherJournals = await FindOtherJournalsAsync(journal.Connection, topologies[0], index.KeyPrefixes);
         try
         {
@@ -137,7 +141,7 @@ internal static class JournalBackupCommands
                 if (other.Router.Topology?.Map is null) continue;
                 var topology = await other.Router.RequireAllAsync(CancellationToken.None);
 
-                // A share is the record that marks a cluster as part of a journal. Its RaftId is that cluster's ID.
+                // The backup covers the other journal if each of its clusters is also one of ours.
                 var isIncluded = topology.Map!.NextMove is null && topology.Clusters.All(
                     cluster => own.Clusters.Any(
                         ours => ours.Name == cluster.Name && ours.VerifiedAssignment?.RaftId == cluster.VerifiedAssignment?.RaftId));

@@ -59,8 +59,11 @@ internal static class JournalClusterCommands
             Details =
             [
                 "No stored event is moved. Afterwards, queries return offsets as text, with one position for each cluster.",
-            ], name, endpoints, relieves,
+            ],
         };
+        command.Add(name);
+        command.Add(endpoints);
+        command.Add(relieves);
         var options = new JournalOptions(OutputFormat.Table)
         {
             WarnsIfEmpty = true,
@@ -80,8 +83,7 @@ internal static class JournalClusterCommands
             if (relieved is not null && !clusters.Exists(cluster => cluster.Name == relieved && cluster.Slices == 0))
             {
                 var added = parsed.GetRequiredValue(name);
-                throw new CommandFailedException(
-                    $"'{added}' was added before, so --relieve has no effect. Add another cluster.");
+                throw new CommandFailedException($"'{added}' was added before, so --relieve has no effect. Add another cluster.");
             }
 
             ErrorLine.Write("Back up every cluster now, because earlier backups do not include the new cluster.");
@@ -130,8 +132,8 @@ internal static class JournalClusterCommands
         var added = journal.Connection.Connect(name, []);
         if (journal.Router.Topology?.Map?.Find(name) >= 0 || name == JournalMap.FirstClusterName) return;
 
-        // First read the cluster's journal record (its "share") with the command's credentials, so that an unreachable cluster is not
-        // mistaken for one that needs a login.
+        // First read from the cluster with the command's credentials, so that an unreachable cluster is not mistaken for one that needs a
+        // login.
         var cluster = journal.Router.Open(new(0, name, ""));
         await cluster.ReadAssignmentAsync(CancellationToken.None);
         using var anonymousClient = new QuorumClient(new QuorumClientOptions

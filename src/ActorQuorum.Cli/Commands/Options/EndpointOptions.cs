@@ -49,8 +49,7 @@ internal sealed class EndpointOptions(string description) : IOptionGroup
     {
         var isNamed = _configuration.GetName(parsed) is not null;
         if (isNamed && !_configuration.HasSource(parsed))
-            throw CommandFailedException.Usage(
-                "-n needs --config. If -n is an option of a command to run, put that command after --.");
+            throw CommandFailedException.Usage("-n needs --config. If -n is an option of a command to run, put that command after --.");
         var node = isNamed || _configuration.IsGiven(parsed) ? ConfiguredNode.Read(_configuration.GetSources(parsed)) : null;
         if ((parsed.GetValue(_endpoints) is [_, ..] given ? given : node?.Endpoints ?? EndpointList.FromEnvironment()) is { } endpoints)
             return (endpoints, node);

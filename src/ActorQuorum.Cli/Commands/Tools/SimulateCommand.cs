@@ -77,8 +77,7 @@ internal static class SimulateCommand
             var chosenRuns = parsed.GetValue(runs)!;
             if (chosenRuns is "pressure" or "journal" or "sick" && (parsed.GetValue(view) || parsed.GetValue(protocol) == "constant"))
             {
-                throw CommandFailedException.Usage(
-                    $"--runs {chosenRuns} cannot be combined with --view or --protocol constant.");
+                throw CommandFailedException.Usage($"--runs {chosenRuns} cannot be combined with --view or --protocol constant.");
             }
 
             if (parsed.GetValue(protocol) == "constant")

@@ -71,8 +71,8 @@ internal sealed class JournalExport(JournalRouter router, MultiClusterSnapshots 
     private async Task AddIdsWithoutEventsAsync()
     {
         var hashed = _ids.Keys.Select(KeyName.Of).Where(id => id.IsHashed).Select(id => new Bytes(id.Memory)).ToHashSet();
-        var ids = new MultiClusterBrowser(snapshots.Router).ListSnapshotIdsAsync().Concat(
-            new MultiClusterBrowser(router).ListMovedIdsAsync());
+        var ids = new MultiClusterBrowser(snapshots.Router).ListSnapshotIdsAsync()
+            .Concat(new MultiClusterBrowser(router).ListMovedIdsAsync());
         await foreach (var id in ids.AnyContext())
         {
             if (id.IsHashed && hashed.Contains(new(id.Memory))) continue;

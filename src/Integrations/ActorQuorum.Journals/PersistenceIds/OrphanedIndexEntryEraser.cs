@@ -37,7 +37,7 @@ internal sealed class OrphanedIndexEntryEraser(JournalClusterClient cluster, Key
             await foreach (var page in pages.AnyContext())
             {
                 var found = page.Where(stored => stored.CreateRevision <= revision).SelectMany(FindEntries);
-                foreach (var entries in found.GroupBy(next => new Bytes(next.Id.Memory), next => next.Entry))
+                foreach (var entries in found.GroupBy(orphan => new Bytes(orphan.Id.Memory), orphan => orphan.Entry))
                     await deleter.FlushAsync(new(_keys, new(entries.Key.Memory), [.. entries])).AnyContext();
             }
         }

@@ -244,8 +244,8 @@ internal sealed class IdRecordMover(JournalRouter router)
         // cluster. Carry that delete along, because the copied record counts as complete.
         if (record.Earlier is null && !beganHere)
         {
-            var placement = await new MultiClusterEventReader(router, IsForWrite).FindPlacementAsync(
-                location, 1, record.Head, cancellationToken).AnyContext();
+            var placement = await new MultiClusterEventReader(router, IsForWrite)
+                .FindPlacementAsync(location, 1, record.Head, cancellationToken).AnyContext();
             if (placement.UnmovedRecord is { } unmoved)
                 record = record.Delete(unmoved.DeletedTo, unmoved.DeletedWriter, needsSnapshot: true);
         }

@@ -33,7 +33,7 @@ internal static class JournalSeparation
         var assignment = cluster.FindAssignment(await cluster.ReadAssignmentAsync(cancellationToken, store).AnyContext());
         if (assignment is null || await cluster.ReadMapAsync(cancellationToken).AnyContext() is not { } map) return;
         var origin = $"{backup} {string.Join(' ', map.Clusters.Select(entry => endpoints[entry.Name]))}";
-        var separate = map.WithClusters(map.Clusters.Select(next => new JournalCluster(NewId(next), next.Name, endpoints[next.Name])));
+        var separate = map.WithClusters(map.Clusters.Select(old => new JournalCluster(NewId(old), old.Name, endpoints[old.Name])));
         var step = new DetachRestoredClusterStep(assignment.Id, separate.Clusters[map.Find(assignment.Id)].Id, separate);
         if (await cluster.ChangeAsync(step, cancellationToken).AnyContext() == ChangeResult.Outdated)
             throw new QuorumException(QuorumError.Refused, "the cluster is not freshly restored, so it stays in its journal");

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;

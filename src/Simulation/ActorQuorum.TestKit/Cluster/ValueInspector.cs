@@ -164,7 +164,11 @@ internal sealed class ValueInspector(SimulatedNode node)
     /// Whether MVCC compaction has kept a version: it is newer than the compaction revision (the watermark), or was the key's current
     /// version at that revision.
     /// </summary>
-    private bool IsInUse(KeyVersion version) => node.Actors!.View.State.View is var view
-        && (version.ModRevision > view.Watermark.For(version.Key)
-            || (view.Keys.TryFind(version.Key, view.Watermark.For(version.Key), out var oldest) && version.IsSame(oldest.Newest)));
+    private bool IsInUse(KeyVersion version)
+    {
+        var view = node.Actors!.View.State.View;
+        var compacted = view.Watermark.For(version.Key);
+        return version.ModRevision > compacted
+            || (view.Keys.TryFind(version.Key, compacted, out var oldest) && version.IsSame(oldest.Newest));
+    }
 }

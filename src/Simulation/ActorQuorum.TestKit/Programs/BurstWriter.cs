@@ -42,7 +42,7 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
     public void Finish(double withinSeconds)
     {
         _isStopped = true;
-        cluster.RunUntil(() => _puts.SelectMany(put => put).All(next => next.IsEnded), "every put of a burst has ended", withinSeconds);
+        cluster.RunUntil(() => _puts.SelectMany(put => put).All(call => call.IsEnded), "every put of a burst has ended", withinSeconds);
         var revisions = committed.All.Where(change => change.Key.StartsWith(Prefix, StringComparison.Ordinal))
             .ToLookup(change => change.Value, change => change.Revision);
         foreach (var (number, put) in _puts.Index()) Check(number, put, [.. revisions[$"{number}"]]);

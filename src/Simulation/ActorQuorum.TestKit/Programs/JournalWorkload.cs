@@ -59,7 +59,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
 
         bool HasAll(Projection projection) =>
-            _stored.All(next => IsDeleted(next.Key) || !projection.Matches(next.Value) || projection.Seen.Contains(next.Key));
+            _stored.All(pair => IsDeleted(pair.Key) || !projection.Matches(pair.Value) || projection.Seen.Contains(pair.Key));
     }
 
     private static void Require(bool condition, string guarantee, FormattableString problem)
@@ -133,13 +133,13 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         foreach (var id in s_ids.Where(_ => programs.Random.Below(2) == 0))
             writes.Add((CreateWrite(id, await RecoverAsync(store, id), out var events), events));
         await program.DelayAsync(s_maxPause / 4);
-        var batch = writes.ConvertAll(next => next.Write);
+        var batch = writes.ConvertAll(pending => pending.Write);
         if (batch.Count == 0) return;
 
         // A random IndexPacking (Auto, On or Off) controls whether the committer stores the query index entries of several writes under one
         // key.
         await new RecordCommitter(store, s_keys, (IndexPacking)programs.Random.Below(3)).CommitAsync(batch);
-        foreach (var (write, events) in writes.Where(next => next.Write.Task.Exception is null))
+        foreach (var (write, events) in writes.Where(pending => pending.Write.Task.Exception is null))
         {
             var id = write.PersistenceId;
             Array.ForEach(events, stored => RecordEvent(id, stored));

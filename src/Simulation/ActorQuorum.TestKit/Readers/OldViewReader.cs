@@ -33,8 +33,9 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     {
         if (_isStopped) return;
         var node = cluster.Nodes[(int)slowReads.Random.Below(cluster.Nodes.Count)];
-        if (node.IsRunning && node.Actors!.View.State.View is var view)
+        if (node.IsRunning)
         {
+            var view = node.Actors!.View.State.View;
             if (slowReads.Random.Below(3) == 0) RunRead(node, () => BeginHash(node, view));
             else ReadLater(node, () => ReadRange(node, view));
         }
@@ -51,7 +52,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         new KeyHasher(hash, view.Watermark, view.Revision)
-            .AddAll(view.Keys.Versions(keyEntry.Key).TakeWhile(next => next.HasKey(keyEntry.Key)));
+            .AddAll(view.Keys.Versions(keyEntry.Key).TakeWhile(version => version.HasKey(keyEntry.Key)));
         return hash.GetHashAndReset();
     }
 

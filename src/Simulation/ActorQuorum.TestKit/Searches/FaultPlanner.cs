@@ -94,7 +94,7 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
     private static FaultEffect?[] ChooseCycle(SearchFaults allowed, IReadOnlyList<SiteCalls> baseline)
     {
         var cycle = HasTargets(Takeover) ? s_cycleForHolders : s_cycle;
-        return [.. cycle.Where(next => next is not { } effect || (allowed.HasFlag(effect.GetKind()) && HasTargets(effect)))];
+        return [.. cycle.Where(step => step is not { } effect || (allowed.HasFlag(effect.GetKind()) && HasTargets(effect)))];
 
         bool HasTargets(FaultEffect effect) => !effect.NeedsHolder() || new FaultTargets(effect, baseline).PerPass > 0;
     }

@@ -142,7 +142,8 @@ public static class FaultSearch
         var title = $"seed {outcome.Seed} fails {faultCountText}";
         if (search.Statics.Changed is { Count: > 0 } fields)
             title += $" (all programs and seeds share the static {string.Join(", ", fields.Take(MaxNamedFields))}, which may be the cause)";
-        var fileName = string.Concat(name.Where(next => char.IsAsciiLetterOrDigit(next) || next is '_' or '-').Take(MaxNameLength));
+        var fileName = string.Concat(
+            name.Where(character => char.IsAsciiLetterOrDigit(character) || character is '_' or '-').Take(MaxNameLength));
         var keys = outcome.Keys is null ? "" : $"\n{outcome.Keys}";
         var page = TimelinePage.Render($"{name}: {title}", description + keys, outcome.Names, outcome.Timeline);
         var text = $"""

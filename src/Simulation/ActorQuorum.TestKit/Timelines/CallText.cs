@@ -39,15 +39,16 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
             ?? operation.RequestTxn?.Compare.FirstOrDefault()?.Key ?? ByteString.Empty;
         return new(kind, key.Memory, Describe(operation) ?? (kind == CommandKind.Process ? $"enqueue {Quote(request)}" : $"{kind}"))
         {
-            WrittenKey = operation.RequestTxn?.Success.Select(next => next.RequestPut?.Key ?? next.RequestDeleteRange?.Key)
+            WrittenKey = operation.RequestTxn?.Success.Select(request => request.RequestPut?.Key ?? request.RequestDeleteRange?.Key)
                 .FirstOrDefault(written => written is not null)?.Memory,
             Lease = operation.RequestPut?.Lease
-                ?? operation.RequestTxn?.Success.FirstOrDefault(next => next.RequestPut is { Lease: not 0 })?.RequestPut.Lease ?? 0,
+                ?? operation.RequestTxn?.Success.FirstOrDefault(request => request.RequestPut is { Lease: not 0 })?.RequestPut.Lease ?? 0,
         };
     }
 
     public static string Describe(StoreChanges changes) =>
-        JoinItems(changes.Changes, next => Quote(next.Key.Memory) + (next.Entry is { } now ? $" = {Quote(now.Value.Memory)}" : " deleted"))
+        JoinItems(
+            changes.Changes, change => Quote(change.Key.Memory) + (change.Entry is { } now ? $" = {Quote(now.Value.Memory)}" : " deleted"))
         + $", revision {changes.Revision}";
 
     public static string Describe(KeyInterval keys) =>
@@ -81,7 +82,7 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
     public static string Quote(ReadOnlyMemory<byte> bytes, int maxBytes = MaxBytes)
     {
         var text = Encoding.UTF8.GetString(bytes.Span[..Math.Min(bytes.Length, maxBytes)]);
-        var printable = string.Concat(text.Select(next => char.IsControl(next) || next == '\uFFFD' ? '·' : next));
+        var printable = string.Concat(text.Select(character => char.IsControl(character) || character == '\uFFFD' ? '·' : character));
         return bytes.Length > maxBytes ? $"'{printable}…'" : $"'{printable}'";
     }
 

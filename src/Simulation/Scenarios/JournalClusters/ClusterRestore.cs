@@ -57,7 +57,6 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
     {
         var adminRouter = program.CreateRouter(configuresAll: true, acceptsAnyMap: true);
 
-        // The view is the current routing of persistence IDs to clusters, and each part is one cluster.
         var (topology, _) = await adminRouter.PollAllAsync(cluster => adminRouter.RefreshMapAsync(cluster, default), default);
         foreach (var id in ledger.Ids.Where(id => topology.GetOwner(KeyName.Of(id)).Name == Name))
         {

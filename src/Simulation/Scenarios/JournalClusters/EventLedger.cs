@@ -29,8 +29,8 @@ internal sealed class EventLedger(ClusterSet clusters)
 
     /// <summary>The events that have not been deleted, which every reader must therefore receive.</summary>
     public IEnumerable<(string Id, long SequenceNr, bool HasTag)> Kept => _serials
-        .Where(next => next.Key.SequenceNr > _deletedTo.GetValueOrDefault(next.Key.Id))
-        .Select(next => (next.Key.Id, next.Key.SequenceNr, next.Value % 2 == 0));
+        .Where(pair => pair.Key.SequenceNr > _deletedTo.GetValueOrDefault(pair.Key.Id))
+        .Select(pair => (pair.Key.Id, pair.Key.SequenceNr, pair.Value % 2 == 0));
 
     /// <summary>Fails the simulation with a violation of the named guarantee unless the condition holds.</summary>
     public static void Require(bool holds, string guarantee, FormattableString problem)

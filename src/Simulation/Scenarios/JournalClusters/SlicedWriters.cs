@@ -70,7 +70,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         {
             IdRecovery? recovery = null;
             highest = await ledger.RecoverAsync(
-                id, async () => (recovery = await IdRecovery.BeginAsync(router, new(id), default)).Head,
+                id, async () => (recovery = await IdRecovery.BeginAsync(router, new(id), default)).HighestSequenceNr,
                 (_, to) => recovery!.ReplayAsync(1, to, default));
 
             // Sometimes stop after the recovery, like an actor that persists much later.

@@ -110,7 +110,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
 
         // Apply the two rules from the class remarks. For each key prefix, the current version of the map must survive in the backup or on
         // another cluster. And the first cluster must not go back from having a map to having none (version zero).
-        var keepsMap = current.Index().All(now => others.Append(versions).Max(next => next[now.Index]) >= now.Item);
+        var keepsMap = current.Index().All(now => others.Append(versions).Max(kept => kept[now.Index]) >= now.Item);
         if (!keepsMap || (name == JournalMap.FirstClusterName && versions.Zip(current).Any(pair => pair is (0, > 0)))) return;
 
         Network.Clusters.Remove(context.Addresses[name], out var former);
@@ -120,7 +120,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         context.Trace($"restore {name} at {context.Addresses[name]}, from {log.Length} commands");
         var restored = Network.Clusters[context.Addresses[name]] = Network.Create(log);
         context.Ledger.OnRestore(
-            restored.ListEvents(context.Keys[0]).Except(former!.ListEvents(context.Keys[0])).Select(next => next.Serial));
+            restored.ListEvents(context.Keys[0]).Except(former!.ListEvents(context.Keys[0])).Select(lost => lost.Serial));
         _unaccepted.Add(name);
         if (context.Random.Below(3) > 0) await FinishAsync();
     }
@@ -166,7 +166,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
     }
 
     /// <summary>Returns the version of the cluster's routing map for each key prefix, or zero where it has no map.</summary>
-    private long[] GetVersions(FakeCluster cluster) => Array.ConvertAll(context.Keys, keys => cluster.FindShare(keys)?.Version ?? 0);
+    private long[] GetVersions(FakeCluster cluster) => Array.ConvertAll(context.Keys, keys => cluster.FindAssignment(keys)?.Version ?? 0);
 
     /// <summary>A backup of one cluster, with the version of the routing map for each key prefix.</summary>
     private sealed record Backup(string Name, ReadOnlyMemory<byte>[] Log, long[] Versions);

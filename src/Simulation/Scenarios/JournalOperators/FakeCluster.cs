@@ -43,11 +43,8 @@ internal sealed class FakeCluster
 
     public ReadOnlyMemory<byte>[] SaveBackup() => [.. _log];
 
-    /// <summary>
-    /// Returns this cluster's <i>share</i>: its stored copy of the routing map, which assigns the journal's persistence IDs to clusters.
-    /// Returns null if it has none.
-    /// </summary>
-    public JournalShare? FindShare(PersistenceKeys keys) => JournalShare.Find(_store.View.Keys, keys.Share.Span);
+    /// <summary>Returns the record of which slices are assigned to this cluster, or null if it has none.</summary>
+    public JournalShare? FindAssignment(PersistenceKeys keys) => JournalShare.Find(_store.View.Keys, keys.Share.Span);
 
     /// <summary>Returns the serial number of each stored event, with the revision at which it was stored.</summary>
     public IEnumerable<(int Serial, long Revision)> ListEvents(PersistenceKeys keys)

@@ -87,7 +87,7 @@ internal sealed class PersistenceIdOperator(OperatorRunContext context)
         var target = new PluginProcess(
             context.Keys, keys => context.Network.Route(keys, new() { [JournalMap.FirstClusterName] = address }));
         await new JournalImport(target.Journal, target.Snapshots, () => items).RunAsync(default);
-        foreach (var expectation in expectations.Where(next => !export.Problems.ContainsKey(next.Id)))
+        foreach (var expectation in expectations.Where(expected => !export.Problems.ContainsKey(expected.Id)))
             context.Ledger.Check(expectation, (await SimulatedActor.RecoverAsync(target, expectation.Id)).State, "an import");
         context.Network.Clusters.Remove(address);
         Imports++;

@@ -15,7 +15,7 @@ internal sealed class PluginProcess
     /// <param name="route">Creates the router, which finds the cluster of a persistence ID, for a key prefix.</param>
     public PluginProcess(PersistenceKeys[] keys, Func<PersistenceKeys, JournalRouter> route)
     {
-        Routers = Array.ConvertAll(keys, next => route(next));
+        Routers = Array.ConvertAll(keys, prefix => route(prefix));
         Writer = new(Journal);
         Snapshots = new(Routers[^1], ChunkBytes, _ => Journal);
     }

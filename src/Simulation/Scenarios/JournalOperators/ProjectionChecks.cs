@@ -41,12 +41,11 @@ internal sealed class ProjectionChecks
     /// </summary>
     public async Task ReportAsync()
     {
-        var projection = CreatePlan();
+        var projection = CreateSettings();
         var admin = new ProjectionAdmin(projection.Journal);
         var all = await admin.ReadAsync(projection.Name, default);
 
-        // An order is an operator's request to move a projection to a target offset. Without a target, it tells a halted projection to
-        // continue where it stopped.
+        // Without a target, a stopped projection continues where it stopped.
         if (all.Any(registration => registration.StopReason != StopReason.None || registration.HasResumeRequest))
             await admin.RequestResumeAsync(projection.Name, target: null, default);
         for (var cluster = 0; cluster < all.Length; cluster++)
@@ -60,7 +59,7 @@ internal sealed class ProjectionChecks
     public async Task RunWorkersAsync()
     {
         if (_mustRebuild) await RebuildAsync();
-        var projection = CreatePlan();
+        var projection = CreateSettings();
         var count = 1 + (int)_context.Random.Below(4);
         var workers = Enumerable.Range(0, count).Where(_ => _context.IsEnding || _context.Random.Below(4) > 0)
             .Select(worker => new ProjectionWorker(projection, Offsets, SliceRange.ForWorker(worker, count))).ToList();
@@ -138,7 +137,7 @@ internal sealed class ProjectionChecks
         return registrations.Any(registration => registration.Counters.KeptBytes > 0) ? "handled events are still kept" : null;
     }
 
-    private ProjectionSettings CreatePlan() => new("sum", _context.Connect().Journal, _store, Tag: null, HandleAsync)
+    private ProjectionSettings CreateSettings() => new("sum", _context.Connect().Journal, _store, Tag: null, HandleAsync)
     {
         BatchSize = 1 + (int)_context.Random.Below(4), ContinuesAfterRestore = true, MaxBackoff = TimeSpan.FromMilliseconds(400),
         Failed = OnFailed,

@@ -142,8 +142,8 @@ internal sealed class JournalRestoreProperties(Random random)
         await _history.SaveAsync();
         await leaving.DeleteEventsAsync(long.MaxValue);
         await leaving.DeleteSnapshotsAsync(long.MaxValue);
-        var left = await new MultiClusterQueries(Site.Connect().Journal, IsLive: false).ByPersistenceIdAsync(
-            Id, 0, long.MaxValue).ListAsync();
+        var left = await new MultiClusterQueries(Site.Connect().Journal, IsLive: false)
+            .ByPersistenceIdAsync(Id, 0, long.MaxValue).ListAsync();
         left.Select(found => ListActor.GetSerial(found.Event)).ShouldBe(_history.State[leaving.State.Length..]);
         var older = SnapshotCriteria.All with { MaxSequenceNr = leaving.State.Length };
         (await Site.Connect().Snapshots.LoadAsync(new(Id), older, default)).ShouldBeNull();
@@ -187,8 +187,8 @@ internal sealed class JournalRestoreProperties(Random random)
             await actor.SaveAsync(actor.State).ShouldFailAsync();
             var deleter = new IdDeleter(Site.Connect().Journal, Id, actor: null);
             await deleter.DeleteAsync(1, mayExceed: null, default).ShouldFailAsync();
-            var query = new MultiClusterQueries(Site.Connect().Journal, IsLive: false).ByPersistenceIdAsync(
-                Id, 0, long.MaxValue).ListAsync();
+            var query = new MultiClusterQueries(Site.Connect().Journal, IsLive: false)
+                .ByPersistenceIdAsync(Id, 0, long.MaxValue).ListAsync();
             if (await Record.ExceptionAsync(() => query) is not UnknownOffsetException) (await query).ShouldBeEmpty();
         }
 

@@ -141,8 +141,8 @@ internal sealed class ProjectionStatusProperties(Random random)
         Status.Pollers[0].Latest!.ResumeRaftClusterId.ShouldBe(isCarriedOut ? 0 : _given.ResumeRaftClusterId);
         stored.OffsetsRaftClusterId.ShouldBe(isCarriedOut || (isReported && _source == Own) ? Own : _given.OffsetsRaftClusterId);
         stored.Subscription.MaxKeptBytes.ShouldBe(isCarriedOut || isReported ? Plan.MaxKeptBytes : _given.Subscription.MaxKeptBytes);
-        (stored.HasQuery, stored.Subscription.Tag).ShouldBe(
-            isCarriedOut || isReported ? (true, Plan.Tag) : (_given.HasQuery, _given.Subscription.Tag));
+        (stored.HasQuery, stored.Subscription.Tag)
+            .ShouldBe(isCarriedOut || isReported ? (true, Plan.Tag) : (_given.HasQuery, _given.Subscription.Tag));
         if (!_given.HasResumeRequest) stored.IsIdle.ShouldBe(isIdle);
     }
 
@@ -153,8 +153,8 @@ internal sealed class ProjectionStatusProperties(Random random)
         await admin.RequestResumeAsync("p", target, default);
         var stored = await ReadAsync();
         stored.HasGap.ShouldBe(_given.HasGap && target is null && _given.StopReason != StopReason.None);
-        (stored.Subscription.Tag, stored.Subscription.MaxKeptBytes).ShouldBe(
-            (_given.Subscription.Tag, _given.Subscription.MaxKeptBytes > 0 ? 999L : 64L << 20));
+        (stored.Subscription.Tag, stored.Subscription.MaxKeptBytes)
+            .ShouldBe((_given.Subscription.Tag, _given.Subscription.MaxKeptBytes > 0 ? 999L : 64L << 20));
         stored.Skipped.Count.ShouldBe(ReferenceEquals(target, JournalPosition.Start) ? 0 : 1);
     }
 
@@ -172,8 +172,8 @@ internal sealed class ProjectionStatusProperties(Random random)
         var choice = random.Pick(Enum.GetValues<ProjectionsOnImport>());
         var isRegistered = _given.Subscription.MaxKeptBytes > 0;
         var hasRead = (await ProjectionProgress.ReadAsync(Plan.Journal, _given, default)).Subscription.Positions[0].Offset > 0;
-        var isConcerned = isRegistered && hasRead && events.Skip(known).Any(
-            next => next.Tags[0] == (_given.Subscription.Tag ?? next.Tags[0]));
+        var isConcerned = isRegistered && hasRead && events.Skip(known)
+            .Any(next => next.Tags[0] == (_given.Subscription.Tag ?? next.Tags[0]));
         var isRejected = isConcerned && choice == ProjectionsOnImport.Reject;
         await _site.Connect().ImportAsync(file, choice).ShouldSucceedIfAsync(!isRejected);
         var stored = await ReadAsync();

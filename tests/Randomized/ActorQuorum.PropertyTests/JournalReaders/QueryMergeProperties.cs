@@ -38,8 +38,8 @@ internal static class QueryMergeProperties
 
     private static async Task<JournalPosition> ReadAsync(Random random, JournalTopology topology, JournalPosition start, bool mayWait)
     {
-        var chains = Enumerable.Range(0, SliceRange.Count).Where(start.Slices.Contains).Select(
-            slice => topology.Map!.GetChain(slice).ToList())
+        var chains = Enumerable.Range(0, SliceRange.Count).Where(start.Slices.Contains)
+            .Select(slice => topology.Map!.GetChain(slice).ToList())
             .DistinctBy(chain => string.Join(' ', chain)).ToList();
         var clusters = chains.SelectMany(chain => chain).ToHashSet();
         List<int> finished = [];

@@ -114,8 +114,8 @@ internal sealed class RetainedEventProperties(Random random)
         (await RetainedEvents.ListWaitingAsync(_journal.Connect(), id, default)).Contains(before.Name).ShouldBe(isNeeded);
         var slices = SliceRange.ForWorker(random.Next(2), 2);
         (await new RetainedEvents(Part, before.Name).ReadAsync(new(Part.Store), slices, 0, long.MaxValue, default))
-            .Count(found => !found.IsErasureNotice).ShouldBe(
-                former.Count(found => slices.Contains(SliceRange.GetSlice(found.PersistenceId))));
+            .Count(found => !found.IsErasureNotice)
+                .ShouldBe(former.Count(found => slices.Contains(SliceRange.GetSlice(found.PersistenceId))));
 
         await RetainedEvents.EraseAsync(Part, KeyName.Of(id), revision: 1, default);
         var (_, spared) = await ReadAsync(tag);

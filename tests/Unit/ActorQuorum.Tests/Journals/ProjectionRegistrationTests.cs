@@ -39,8 +39,8 @@ public sealed class ProjectionRegistrationTests : VirtualTimeTests
 
         var parts = (await Journal.Connect().Journal.RequireAllAsync(default)).Clusters;
         var copy = await ReadAsync(parts[1]);
-        (copy.StopReason, copy.ResumeRequestId, copy.OffsetsRaftClusterId, copy.HasQuery, copy.Version).ShouldBe(
-            (StopReason.ByOperator, 5, 6, true, 2));
+        (copy.StopReason, copy.ResumeRequestId, copy.OffsetsRaftClusterId, copy.HasQuery, copy.Version)
+            .ShouldBe((StopReason.ByOperator, 5, 6, true, 2));
         copy.HandlesErasuresSince.ShouldBeInRange(1, copy.ReadAt);
         copy.Subscription.Positions.ShouldBe(ProjectionSlot.At(0));
         await ChangeAsync(parts[1], stored => stored with { ResumeRequestId = 7 });

@@ -102,8 +102,8 @@ internal sealed class CopyRun
         while (await MoveNextAsync(pages).ConfigureAwait(false))
         {
             var page = pages.Current;
-            var pending = page.GroupBy(next => next.Id)
-                .ToDictionary(group => group.Key, group => (To: group.Max(next => next.SequenceNr), Events: new Queue<CopiedEvent>()));
+            var pending = page.GroupBy(copied => copied.Id)
+                .ToDictionary(group => group.Key, group => (To: group.Max(copied => copied.SequenceNr), Events: new Queue<CopiedEvent>()));
             await Parallel.ForEachAsync(pending, _parallel, async (pair, _) =>
             {
                 var (id, (to, found)) = pair;
@@ -185,7 +185,7 @@ internal sealed class CopyRun
             _progress.Count(counts => counts with
             {
                 VerifiedEvents = counts.VerifiedEvents + page.Count, ChangedTimestamps = counts.ChangedTimestamps + changed,
-                TaggedEvents = counts.TaggedEvents + page.Count(next => next.Tags.Length > 0),
+                TaggedEvents = counts.TaggedEvents + page.Count(copied => copied.Tags.Length > 0),
             });
             from = to + 1;
         }
@@ -230,7 +230,7 @@ internal sealed class CopyRun
     private async Task WriteAsync(List<CopiedEvent> events)
     {
         if (events.Count > 0) await _projections.BeforeEventsAsync().ConfigureAwait(false);
-        foreach (var (first, _) in events.DistinctBy(next => next.Event.PersistenceId))
+        foreach (var (first, _) in events.DistinctBy(pair => pair.Event.PersistenceId))
             if (first.SequenceNr > 1 && _copied[first.PersistenceId] == 0)
                 await _projections.BeforeTruncatedIdAsync(first.PersistenceId).ConfigureAwait(false);
         await _to.WriteAsync(events, _copied).ConfigureAwait(false);

@@ -105,20 +105,20 @@ internal sealed class CopySide
     public async Task<List<CopiedEvent>> ReadAsync(string id, long from, long to)
     {
         var events = (await ReplayWithDiagnosisAsync(id, from, to).ConfigureAwait(false))
-            .OfType<ReplayedMessage>().Select(next => next.Persistent).ToList();
+            .OfType<ReplayedMessage>().Select(replayed => replayed.Persistent).ToList();
         Dictionary<long, string[]> tags = [];
         if (events.Count > 0 && Queries is ICurrentEventsByPersistenceIdQuery query)
         {
             await query.CurrentEventsByPersistenceId(id, events[0].SequenceNr, events[^1].SequenceNr)
                 .RunForeach(found => tags[found.SequenceNr] = found.Tags ?? [], _system.Materializer())
                 .WaitAsync(s_timeout, _cancellation).ConfigureAwait(false);
-            if (events.Find(next => !tags.ContainsKey(next.SequenceNr)) is { SequenceNr: var missing })
+            if (events.Find(replayed => !tags.ContainsKey(replayed.SequenceNr)) is { SequenceNr: var missing })
             {
                 throw new InvalidDataException(
                     $"{_readJournal} lacks event {missing} of '{id}', and so its tags. Check that it reads {Name}, and copy again.");
             }
 
-            var dropped = tags.Keys.Except(events.Select(next => next.SequenceNr)).FirstOrDefault();
+            var dropped = tags.Keys.Except(events.Select(replayed => replayed.SequenceNr)).FirstOrDefault();
             if (dropped > 0)
                 throw new InvalidDataException($"{Name} does not replay {new JournalItem(id, dropped)}. Set its replay-filter.mode = off.");
         }

@@ -23,8 +23,8 @@ internal sealed class CopyVerifier(CopySide from, CopySide to, PayloadVerifier p
 
         if ((expected.Skip(actual.Count).FirstOrDefault() ?? actual.Skip(expected.Count).FirstOrDefault()) is { } unmatched)
             throw OnlyOneHas(id, unmatched.Event.SequenceNr, isInSource: expected.Count > actual.Count);
-        return expected.Zip(actual).Count(
-            pair => pair.First.Event.Timestamp != 0 && pair.First.Event.Timestamp != pair.Second.Event.Timestamp);
+        return expected.Zip(actual)
+            .Count(pair => pair.First.Event.Timestamp != 0 && pair.First.Event.Timestamp != pair.Second.Event.Timestamp);
     }
 
     public InvalidDataException Differs(string id, string how) => new(

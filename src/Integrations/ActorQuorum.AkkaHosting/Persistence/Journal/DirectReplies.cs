@@ -69,7 +69,7 @@ internal sealed class DirectReplies(IActorRef journal)
         var writer = request.PersistentActor;
         var failure = writing.IsCompletedSuccessfully ? null : writing.Exception?.InnerException ?? new OperationCanceledException();
         var rejections = failure is null ? writing.Result : null;
-        var count = request.Messages.Count(next => next is AtomicWrite);
+        var count = request.Messages.Count(envelope => envelope is AtomicWrite);
         writer.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, count), journal);
         var number = 0;
         foreach (var envelope in request.Messages)

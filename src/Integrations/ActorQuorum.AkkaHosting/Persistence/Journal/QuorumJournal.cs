@@ -67,7 +67,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         {
             // A restarted actor must see the writes that its predecessor left in progress.
             await _parts.Value.Writer.WaitAsync(persistenceId).ConfigureAwait(false);
-            var highest = (await BeginRecoveryAsync(persistenceId, cancellationToken).ConfigureAwait(false)).Head;
+            var highest = (await BeginRecoveryAsync(persistenceId, cancellationToken).ConfigureAwait(false)).HighestSequenceNr;
 
             // In a recovery, Akka passes the snapshot's sequence number. If the snapshot is ahead of the journal, allow the actor to
             // continue after it.

@@ -52,7 +52,7 @@ internal sealed class HostedProjection(
 
     public void Start(ActorSystem system)
     {
-        var process = _process = new(CreatePlan(system), options.Workers, s_timeToLive);
+        var process = _process = new(CreateSettings(system), options.Workers, s_timeToLive);
 
         // The first token lets the running batches finish, and the second cancels them.
         var stop = new CancellationTokenSource();
@@ -84,14 +84,15 @@ internal sealed class HostedProjection(
     public async Task WaitForRegistrationAsync(ActorSystem system, List<HostedProjection> all)
     {
         var process = _process!;
-        for (; all.Sum(next => next._waited.Ticks) < s_registrationTimeout.Ticks && !process.IsClusterDown; _waited += s_outageCheckPeriod)
+        bool IsTimeLeft() => all.Sum(hosted => hosted._waited.Ticks) < s_registrationTimeout.Ticks;
+        for (; IsTimeLeft() && !process.IsClusterDown; _waited += s_outageCheckPeriod)
         {
             await process.Started.WaitAsync(s_outageCheckPeriod, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (process.Started.IsCompleted) return;
 
-            // Return as soon as the projection is registered in every cluster (there is one registrar for each). The Started task can take
+            // Return as soon as the projection is registered in every cluster (there is one poller for each). The Started task can take
             // longer, because it also waits for a crashed replica's lease to expire, and that would use up the shared time limit.
-            if (process.Status.Pollers is [_, ..] registrars && registrars.All(next => next.Latest is { Exists: true })) return;
+            if (process.Status.Pollers is [_, ..] pollers && pollers.All(poller => poller.Latest is { Exists: true })) return;
         }
 
         Logging.GetLogger(system, MeterName).Warning(
@@ -127,7 +128,7 @@ internal sealed class HostedProjection(
         await process.RunAsync(stop, abort).ConfigureAwait(false);
     }
 
-    private ProjectionSettings CreatePlan(ActorSystem system)
+    private ProjectionSettings CreateSettings(ActorSystem system)
     {
         var plugin = $"{PluginSettings.QuerySection}.{options.Journal}";
         if (!system.Settings.Config.HasPath(plugin))

@@ -203,7 +203,8 @@ public sealed class QuorumReadJournal
             var payload = stored.Deserialize(_system, id);
             var events = _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events;
             Offset after = found.Position is { } position ? new JournalOffset(position) : new Sequence(offset);
-            return [.. events.Select(next => new EventEnvelope(after, id, stored.SequenceNr, next, stored.Timestamp, [.. stored.Tags]))];
+            return [.. events.Select(
+                adapted => new EventEnvelope(after, id, stored.SequenceNr, adapted, stored.Timestamp, [.. stored.Tags]))];
         }
         catch (Exception e)
         {

@@ -42,7 +42,8 @@ internal sealed class RunningBatch(ProjectionSettings projection)
 
     /// <summary>Returns the batches of a projection in this process that may be awaiting an erasure.</summary>
     public static IEnumerable<RunningBatch> FindBlocked(JournalRouter journal, string name) =>
-        s_running.GetOrCreateValue(journal).Where(next => next.Key.MayBeBlocked && next.Value == name).Select(next => next.Key);
+        s_running.GetOrCreateValue(journal).Where(running => running.Key.MayBeBlocked && running.Value == name)
+            .Select(running => running.Key);
 
     public void Begin(List<FoundEvent> events)
     {
@@ -119,6 +120,6 @@ internal sealed class RunningBatch(ProjectionSettings projection)
     {
         var marker = ErasedInFlightEvent.Of(projection.Lease, offset);
         return ProjectionRegistration.ChangeAsync(
-            cluster, projection.Name, registration => registration.ResolveErasedEvents(next => next == marker, isCommitted), stop);
+            cluster, projection.Name, registration => registration.ResolveErasedEvents(erased => erased == marker, isCommitted), stop);
     }
 }

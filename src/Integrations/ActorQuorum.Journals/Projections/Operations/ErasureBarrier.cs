@@ -59,7 +59,8 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     {
         // Skip the projections that select none of the ID's events (Last is zero), and the one whose handler has called this erasure.
         var projections = await FindLastOffsetsAsync(cluster, stop).AnyContext();
-        foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _callingBatch?.Projection.Name))
+        var awaited = projections.Where(projection => projection.Last > 0 && projection.Stored.Name != _callingBatch?.Projection.Name);
+        foreach (var (listed, last) in awaited)
         {
             while (Scheduler.Time.GetElapsedTime(_startedAt) < s_maxWait)
             {
@@ -82,7 +83,8 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
 
         // The tags of deleted events are unknown, so any projection may have handled them.
         var (head, _) = await cluster.Reader.GetAsync(cluster.Keys.Head(_id), stop).AnyContext();
-        var concerned = projections.Where(next => next.Last > 0 || DeletedEvents.AreIn(head)).Select(next => next.Stored);
+        var concerned = projections.Where(projection => projection.Last > 0 || DeletedEvents.AreIn(head))
+            .Select(projection => projection.Stored);
         WithoutCallback.UnionWith(
             concerned.Where(registration => registration.HandlesErasuresSince == 0).Select(registration => registration.Name));
     }

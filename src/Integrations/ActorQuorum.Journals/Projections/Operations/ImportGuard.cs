@@ -26,8 +26,8 @@ internal sealed record RepairErasure(JournalClusterClient Cluster, long ErasedAt
         var (stored, _) = await reader.GetAsync(cluster.Keys.Repairs, cancellationToken).AnyContext();
 
         // A repair names only the ID's slice, and the cluster may have forgotten it.
-        var repairs = Repair.DecodeAll(cluster.Keys, (stored ?? new()).Value.Span).FindAll(
-            repair => repair.Slice == Slices.Of(location.Id));
+        var repairs = Repair.DecodeAll(cluster.Keys, (stored ?? new()).Value.Span)
+            .FindAll(repair => repair.Slice == Slices.Of(location.Id));
         return new(cluster, (head ?? new()).ModRevision, tag => repairs.Count == 0 || repairs.Exists(repair => repair.MayHaveTag(tag)));
     }
 }

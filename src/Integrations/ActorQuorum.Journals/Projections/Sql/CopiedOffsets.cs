@@ -22,8 +22,8 @@ internal sealed class CopiedOffsets(QuorumStore store, string offsetPrefix)
         var keys = await store.RangeAsync(StoreRange.StartingWith(_prefix), cancellationToken: cancellationToken).AnyContext();
         var recorded = keys.Entries.SelectMany(key => $"{key.Value}".Split(' ')).Select(JournalPosition.Parse).OfType<JournalPosition>();
         var copied = recorded.Aggregate(new List<JournalPosition> { JournalPosition.Start }, (all, position) => all.RaiseTo([position]));
-        return positions.Pair(copied).All(
-            pair => positions.ClusterIndexes.All(next => pair.Own.GetOffset(next) <= pair.Other.GetOffset(next)));
+        return positions.Pair(copied)
+            .All(pair => positions.ClusterIndexes.All(index => pair.Own.GetOffset(index) <= pair.Other.GetOffset(index)));
     }
 
     /// <summary>Forgets the copies, because an operator moves the projection.</summary>

@@ -94,7 +94,7 @@ internal sealed class RollbackGuard(ProjectionSettings projection)
         {
             var reached = _highestOffsets.GetValueOrDefault(clusterIndex);
             if (reached == 0) continue;
-            if (!stored.Exists(next => next.Cluster == clusterIndex && next.Offset >= reached)) return false;
+            if (!stored.Exists(progress => progress.Cluster == clusterIndex && progress.Offset >= reached)) return false;
 
             // If exactly this offset is still stored in the event's own cluster, the event has survived, because the offset was written
             // after it in the same Raft log. That test also works for an event that was deleted since. A higher stored offset proves

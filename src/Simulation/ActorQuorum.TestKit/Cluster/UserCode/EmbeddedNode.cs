@@ -62,7 +62,7 @@ internal sealed class EmbeddedNode(SimulatedCluster cluster, SimulatedNode node,
     {
         var nodes = program.Host.Cluster.Nodes;
         var members = services.Options.Members.Select(member => member.Name).ToList();
-        var node = nodes.FirstOrDefault(next => next.Name == services.Options.Name);
+        var node = nodes.FirstOrDefault(candidate => candidate.Name == services.Options.Name);
         if (node is null || !node.Options.Members.Select(member => member.Name).ToHashSet().SetEquals(members))
         {
             throw new InvalidOperationException(

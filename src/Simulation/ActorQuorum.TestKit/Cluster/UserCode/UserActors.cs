@@ -137,7 +137,7 @@ internal sealed class UserActors(UserProcess process)
             type is "Dispatcher" or "PinnedDispatcher" or "ForkJoinDispatcher" or "TaskDispatcher" or "SynchronizedDispatcher"
             || executor is "default-executor" or "thread-pool-executor" or "fork-join-executor" or "task-executor" or "channel-executor";
         if (isDispatcher && path.Length > 0) return [path[1..]];
-        return items.Where(item => item.Key.All(next => char.IsLetterOrDigit(next) || next is '-' or '_'))
+        return items.Where(item => item.Key.All(character => char.IsLetterOrDigit(character) || character is '-' or '_'))
             .SelectMany(item => FindDispatchers($"{path}.{item.Key}", item.Value));
     }
 
