@@ -5,7 +5,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Cli.Client;
 
 /// <summary>The watch behind <c>aq watch</c>. If its node fails, it resumes on another node without missing a revision.</summary>
-/// <param name="connect">Connects to the cluster.</param>
+/// <param name="etcd">The client, which the caller disposes.</param>
 /// <param name="timeout">How long to look for another node.</param>
 internal sealed class WatchSession(EtcdClient etcd, TimeSpan timeout)
 {

@@ -24,7 +24,7 @@ internal static class PairTable
             [
                 Cell(keys.ToDisplayKey(pair.Key)), Cell(pair.Value),
                 $"{pair.Version}", $"{pair.CreateRevision}", $"{pair.ModRevision}",
-                .. hasLeases ? $"{[pair.Lease:x}"] : Array.Empty<string>(),
+                .. hasLeases ? [$"{pair.Lease:x}"] : Array.Empty<string>(),
             ];
             table.AddRow(cells);
         }

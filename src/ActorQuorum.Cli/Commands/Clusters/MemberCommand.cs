@@ -126,9 +126,8 @@ internal static class MemberCommand
     private static async Task<IReadOnlyList<Member>> FindAsync(EtcdClient etcd, IReadOnlyList<string> words) =>
         MemberSyntax.Find((await etcd.MembersAsync(isLinearizable: true)).Members, words);
 
-    private static Command WithChangeAction(Command command, Func<ParseResult, EtcdClient, Task<ChangeResult>> change)
-    {
-        return command.WithClient(async (parsed, client) =>
+    private static Command WithChangeAction(DocumentedCommand command, Func<ParseResult, EtcdClient, Task<ChangeResult>> change) =>
+        command.WithClient(async (parsed, client) =>
         {
             var result = await change(parsed, client.Etcd);
             if (client.Format != OutputFormat.Simple)
@@ -141,7 +140,6 @@ internal static class MemberCommand
                     Console.WriteLine($"Member {Show.Id(member.ID)} {result.Verb} cluster {Show.Id(result.ClusterId)}");
             }
         });
-    }
 
     private sealed record ChangeResult(IEnumerable<Member> Members, IEnumerable<Member> AffectedMembers, string Verb, ulong ClusterId);
 }

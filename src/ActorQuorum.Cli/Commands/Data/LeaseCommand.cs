@@ -125,6 +125,6 @@ internal static class LeaseCommand
         });
     }
 
-    private static Command WithAction(Command command, Func<ParseResult, Client.EtcdClient, Task<LeaseOutput>> call) =>
+    private static Command WithAction(DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<LeaseOutput>> call) =>
         command.WithClient(async (parsed, client) => (await call(parsed, client.Etcd)).Print(client.Format));
 }
