@@ -86,7 +86,7 @@ internal static class SnapshotCommand
         return summary;
     }
 
-    private static Command BuildStatus()
+    private static DocumentedCommand BuildStatus()
     {
         var file = new Argument<string>("FILE") { Description = "An ActorQuorum or etcd snapshot file." };
         var skipHashCheck = SnapshotRestoreCommand.CreateSkipHashCheck();

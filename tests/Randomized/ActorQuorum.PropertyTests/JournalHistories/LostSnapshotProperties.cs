@@ -36,7 +36,7 @@ internal sealed class LostSnapshotProperties(Random random)
 
         // An export must not take the snapshot of another incarnation for the one that it has listed.
         var key = Site.Keys[^1].Snapshot(id, saved);
-        var foreign = ListActor.ToSnapshot([]) with { LastEvent = new(saved, Writer: 1), Journal = Site.Keys[0].Prefix };
+        var foreign = ListActor.ToSnapshot([]) with { LastEvent = new(saved, WriterHash: 1), Journal = Site.Keys[0].Prefix };
         Site[listed.Cluster.Name].Put(key, foreign.Encode().Span);
         (await snapshots.ReadWholeAsync(id, listed, default)).ShouldBeNull();
         Site[listed.Cluster.Name].Delete(new(key.Memory, default));

@@ -85,10 +85,10 @@ internal sealed class ImportProperties(Random random)
         var overlaps = random.OneIn(2);
         if (overlaps) file.Insert(0, (await _target.Connect().ExportAsync(_id)).File.OfType<ExportedEvent>().Last());
         var deletedTo = random.Pick(0, head + random.Next(1, 4));
-        if (deletedTo > 0) file.Add(new ExportTrailer(_id, new(deletedTo, Writer: 0), NeedsSnapshot: true, Checksum: 0));
+        if (deletedTo > 0) file.Add(new ExportTrailer(_id, new(deletedTo, WriterHash: 0), NeedsSnapshot: true, Checksum: 0));
 
         // Nothing confirms this snapshot, so an ID with events of its own must not get it.
-        var basis = random.Pick<EventFingerprint?>(null, new(head, Writer: 0), new(head, Writer: 1));
+        var basis = random.Pick<EventFingerprint?>(null, new(head, WriterHash: 0), new(head, WriterHash: 1));
         file.Add(new ExportedSnapshot(_id, head, ListActor.ToSnapshot([-1]) with { LastEvent = basis }));
         if (overlaps ? missing <= deletedTo : missing == head + 1 || deletedTo > 0)
         {

@@ -168,7 +168,7 @@ internal sealed class ProjectionStatusProperties(Random random)
         var known = Math.Min(random.Pick(0, 0, 1), file.Count);
         await _site.Connect().ImportAsync(file[..known], ProjectionsOnImport.Deliver);
         await ChangeAsync(_ => _given);
-        if (first > 1 && file.Count == 0) file.Add(new ExportTrailer("a", new(1, Writer: 0), NeedsSnapshot: false, Checksum: 0));
+        if (first > 1 && file.Count == 0) file.Add(new ExportTrailer("a", new(1, WriterHash: 0), NeedsSnapshot: false, Checksum: 0));
         var choice = random.Pick(Enum.GetValues<ProjectionsOnImport>());
         var isRegistered = _given.Subscription.MaxKeptBytes > 0;
         var hasRead = (await ProjectionProgress.ReadAsync(Plan.Journal, _given, default)).Subscription.Positions[0].Offset > 0;

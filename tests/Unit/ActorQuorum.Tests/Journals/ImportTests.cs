@@ -30,7 +30,7 @@ public sealed class ImportTests : VirtualTimeTests
     {
         var events = CreateFile(deletedTo: 2);
         (await Journal.Connect().ImportAsync(events)).IncompleteIds.Count.ShouldBe(1);
-        EventFingerprint? basis = writer switch { null => null, "" => new(sequenceNr, Writer: 0), _ => ToMark(sequenceNr, writer) };
+        EventFingerprint? basis = writer switch { null => null, "" => new(sequenceNr, WriterHash: 0), _ => ToMark(sequenceNr, writer) };
         var snapshot = new ExportedSnapshot(Id, sequenceNr, ToSnapshot(sequenceNr).Snapshot with { LastEvent = basis });
 
         var import = await Journal.Connect().ImportAsync(hasEvents ? [.. events, snapshot] : [snapshot]);
