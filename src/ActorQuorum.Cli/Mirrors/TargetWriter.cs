@@ -120,7 +120,7 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
             if (batch.Count == MaxBatchKeys || sizeBytes + change.CalculateSize() > MaxBatchBytes) await FlushAsync();
             batch.Add(change);
             sizeBytes = sizeBytes + change.CalculateSize();
-            count = count + 1;
+            count++;
         }
 
         await FlushAsync();

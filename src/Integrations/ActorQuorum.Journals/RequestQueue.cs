@@ -91,8 +91,8 @@ internal sealed class RequestQueue
         {
             lock (_gate)
             {
-                _running = _running - 1;
-                _runningBytes = _runningBytes - waiter.SizeBytes;
+                _running--;
+                _runningBytes -= waiter.SizeBytes;
                 StartNext();
             }
         }
@@ -107,8 +107,8 @@ internal sealed class RequestQueue
             _waitingBytes -= next.SizeBytes;
             if (next.TrySetResult())
             {
-                _running = _running + 1;
-                _runningBytes = _runningBytes + next.SizeBytes;
+                _running++;
+                _runningBytes += next.SizeBytes;
             }
         }
     }

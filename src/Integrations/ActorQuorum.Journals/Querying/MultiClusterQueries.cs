@@ -80,9 +80,8 @@ internal sealed record MultiClusterQueries(JournalRouter Router, bool IsLive)
             var topology = Router.Topology!;
             var queries = hasReturned && Repairs != RepairCheck.None ? this with { Repairs = RepairCheck.AfterOffset } : this;
             await using var merge = new IndexMerge(
-                topology, position, (cluster, offset, token) =>
-                    queries.Open(topology, cluster).ByTagAsync(tag, offset, token), cancellationToken,
-                readAheadEvents: ReadsAhead ? PageEvents : null)
+                topology, position, (cluster, offset, token) => queries.Open(topology, cluster).ByTagAsync(tag, offset, token),
+                cancellationToken, readAheadEvents: ReadsAhead ? PageEvents : null)
             {
                 HasReturned = hasReturned, ReportsCatchingUp = ReportsCatchingUp,
             };
@@ -141,8 +140,8 @@ internal sealed record MultiClusterQueries(JournalRouter Router, bool IsLive)
     }
 
     private Task RequireIssuedAsync(JournalTopology topology, IndexMerge merge, CancellationToken cancellationToken) =>
-        merge.RequireIssuedAsync(
-        (cluster, offset) => (this with { IsLive = false }).Open(topology, cluster).Metadata.RequireIssuedAsync(offset, cancellationToken));
+        merge.RequireIssuedAsync((cluster, offset) =>
+            (this with { IsLive = false }).Open(topology, cluster).Metadata.RequireIssuedAsync(offset, cancellationToken));
 
     private void OpenNewClusters(
         JournalTopology topology, AsyncPageMerger<IEnumerable<string>> merger, Dictionary<int, JournalClusterClient> opened)

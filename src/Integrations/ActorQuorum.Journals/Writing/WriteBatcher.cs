@@ -32,8 +32,8 @@ internal sealed class WriteBatcher(RecordCommitter committer)
         var bytes = 0L;
         while (batch.Count < AppendBatch.MaxRecords && waiting.TryPeek(out var next))
         {
-            keys = keys + next.OperationCount;
-            bytes = bytes + next.SizeBytes;
+            keys += next.OperationCount;
+            bytes += next.SizeBytes;
             if (batch.Count > 0 && (keys > AppendBatch.MaxKeys || bytes > MaxBatchBytes)) break;
             batch.Add(waiting.Dequeue());
         }

@@ -49,7 +49,7 @@ public sealed partial class SimulatedNode
         _invariants.Wiped(this);
         using (var offlineStore = OfflineNodeStore.Open(Disk, _options)) offlineStore.Reset(Machine.NewIncarnation);
         RecordedLog = null;
-        _era = _era + 1;
+        _era++;
         _indexBeforeRollback = 0;
         IsOnOldCopy = false;
     }
