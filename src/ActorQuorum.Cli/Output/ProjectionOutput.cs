@@ -57,7 +57,7 @@ internal static class ProjectionOutput
 
     private static Row Summarize(ProjectionReport report)
     {
-        // A journal can span several clusters, and each stores its own registration of the projection. 
+        // A journal can span several clusters, and each stores its own registration of the projection.
         var registrations = report.Clusters;
         var first = registrations.First(registration => registration.Exists);
         var advice = new OperatorAdvice(first.Name, first.Cluster.Keys.Prefix);

@@ -5,7 +5,6 @@ using ActorQuorum.PropertyTests.Lsm;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Models;
-using ActorQuorum.Tests.Support;
 
 namespace ActorQuorum.PropertyTests.JournalReaders;
 
