@@ -55,6 +55,9 @@ public sealed class JournalClusterTests : IAsyncLifetime
             .ShouldStartWith("Erased 'bob'. Events: 2. Snapshots: 0.\nThe erased data has been removed");
         File.Delete(export);
         FindFilesWith("top secret").ShouldBeEmpty();
+
+        // An erasure for a repair keeps a record with the ID, until the ID is imported or erased for good.
+        await RunAsync("journal erase bob --wait --yes");
         FindFilesWith("\u0003bob").ShouldBeEmpty();
         FindFilesWith("kept").ShouldNotBeEmpty();
 
