@@ -1,5 +1,4 @@
-using System.Globalization;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using Spectre.Console;
@@ -22,16 +21,17 @@ internal static class LoadReport
 
     public static string FormatTime(long microseconds) => microseconds switch
     {
-        < 1_000 => FormattableString.Invariant($"{microseconds} µs"),
-        < 10_000 => FormattableString.Invariant($"{microseconds / 1e3:0.00} ms"),
-        < 100_000 => FormattableString.Invariant($"{microseconds / 1e3:0.0} ms"),
-        < 1_000_000 => FormattableString.Invariant($"{microseconds / 1e3:0} ms"),
-        _ => FormattableString.Invariant($"{microseconds / 1e6:0.00} s"),
+        < 1_000 => $"{microseconds} µs",
+        < 10_000 => $"{microseconds / 1e3:0.00} ms",
+        < 100_000 => $"{microseconds / 1e3:0.0} ms",
+        < 1_000_000 => $"{microseconds / 1e3:0} ms",
+        _ => $"{microseconds / 1e6:0.00} s",
     };
 
     private static IEnumerable<(string Name, LatencyHistogram Latencies)> Rows(LoadResult result)
     {
-        var (puts, gets) = (result.Counts.GetLatencies(LoadKind.Put), result.Counts.GetLatencies(LoadKind.Get));
+        var puts = result.Counts.GetLatencies(LoadKind.Put);
+        var gets = result.Counts.GetLatencies(LoadKind.Get);
         if (result.Plan.ReadFraction < 1) yield return ("put", puts);
         if (result.Plan.ReadFraction > 0) yield return ("get", gets);
         if (result.Plan.ReadFraction is > 0 and < 1) yield return ("both", result.Counts.GetAllLatencies());
@@ -40,10 +40,8 @@ internal static class LoadReport
     private static void PrintTable(LoadResult result)
     {
         var plan = result.Plan;
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{plan.Clients} clients over {result.OpenConnections} open connections to {string.Join(", ", plan.Endpoints)}; "
-            + $"values of {plan.ValueBytes} bytes, {plan.Keys:N0} keys, {result.Elapsed.TotalSeconds:0.0} s"));
+        Console.WriteLine($"{plan.Clients} clients over {result.OpenConnections} open connections to {string.Join(", ", plan.Endpoints)}; "
+            + $"values of {plan.ValueBytes} bytes, {plan.Keys:N0} keys, {result.Elapsed.TotalSeconds:0.0} s");
         var table = Tables.Create(["", "requests", "per second", .. Percentiles.Select(percentile => percentile.Name), "max", "mean"]);
         for (var column = 1; column < table.Columns.Count; column++) table.Columns[column].RightAligned();
         foreach (var (name, latencies) in Rows(result))
@@ -74,58 +72,49 @@ internal static class LoadReport
     {
         foreach (var (name, latencies) in Rows(result))
         {
-            Line($"{name}.requests: {latencies.Count}");
-            Line($"{name}.per-second: {Rate(latencies, result):0.0}");
+            Console.WriteLine($"{name}.requests: {latencies.Count}");
+            Console.WriteLine($"{name}.per-second: {Rate(latencies, result):0.0}");
             foreach (var (percentile, fraction) in Percentiles)
-                Line($"{name}.{percentile}-ms: {latencies.Percentile(fraction) / 1e3:0.000}");
-            Line($"{name}.max-ms: {latencies.MaxMicroseconds / 1e3:0.000}");
-            Line($"{name}.mean-ms: {latencies.MeanMicroseconds / 1e3:0.000}");
+                Console.WriteLine($"{name}.{percentile}-ms: {latencies.Percentile(fraction) / 1e3:0.000}");
+            Console.WriteLine($"{name}.max-ms: {latencies.MaxMicroseconds / 1e3:0.000}");
+            Console.WriteLine($"{name}.mean-ms: {latencies.MeanMicroseconds / 1e3:0.000}");
         }
 
-        Line($"errors: {result.Counts.Errors}");
-        Line($"not-found: {result.Counts.NotFound}");
-        Line($"unanswered: {result.Counts.PendingAtEnd}");
-        Line($"connections: {result.OpenConnections}");
+        Console.WriteLine($"errors: {result.Counts.Errors}");
+        Console.WriteLine($"not-found: {result.Counts.NotFound}");
+        Console.WriteLine($"unanswered: {result.Counts.PendingAtEnd}");
+        Console.WriteLine($"connections: {result.OpenConnections}");
     }
 
-    private static void Line(FormattableString text) => Console.WriteLine(text.ToString(CultureInfo.InvariantCulture));
-
-    private static void PrintJson(LoadResult result) => JsonOutput.Print(json => json.WriteObject(() =>
+    private static void PrintJson(LoadResult result)
     {
         var plan = result.Plan;
-        json.WriteString("kind", plan.Kind);
-        json.WriteStrings("endpoints", plan.Endpoints);
-        json.WriteNumber("clients", plan.Clients);
-        json.WriteNumber("connections", result.OpenConnections);
-        json.WriteNumber("value_bytes", plan.ValueBytes);
-        json.WriteNumber("keys", plan.Keys);
-        json.WriteBoolean("serializable", plan.IsSerializable);
-        json.WriteNumber("seconds", Math.Round(result.Elapsed.TotalSeconds, 3));
-        json.WriteNumber("errors", result.Counts.Errors);
-        json.WriteNumber("not_found", result.Counts.NotFound);
-        json.WriteNumber("unanswered", result.Counts.PendingAtEnd);
-        foreach (var (name, latencies) in Rows(result))
+        var json = new JsonObject
         {
-            json.WritePropertyName(name);
-            json.WriteObject(() => WriteLatencies(json, latencies, Rate(latencies, result)));
-        }
+            ["kind"] = plan.Kind,
+            ["endpoints"] = plan.Endpoints.ToJson(),
+            ["clients"] = plan.Clients,
+            ["connections"] = result.OpenConnections,
+            ["value_bytes"] = plan.ValueBytes,
+            ["keys"] = plan.Keys,
+            ["serializable"] = plan.IsSerializable,
+            ["seconds"] = Math.Round(result.Elapsed.TotalSeconds, 3),
+            ["errors"] = result.Counts.Errors,
+            ["not_found"] = result.Counts.NotFound,
+            ["unanswered"] = result.Counts.PendingAtEnd,
+        };
+        foreach (var (name, latencies) in Rows(result)) json[name] = ToJson(latencies, Rate(latencies, result));
+        json["reasons"] = result.Counts.Reasons.ToJson(reason => new JsonObject { ["reason"] = reason.Key, ["count"] = reason.Value });
+        JsonOutput.Print(json);
+    }
 
-        json.WritePropertyName("reasons");
-        json.WriteObjects(result.Counts.Reasons, reason =>
-        {
-            json.WriteString("reason", reason.Key);
-            json.WriteNumber("count", reason.Value);
-        });
-    }));
-
-    private static void WriteLatencies(Utf8JsonWriter json, LatencyHistogram latencies, double rate)
+    private static JsonObject ToJson(LatencyHistogram latencies, double rate)
     {
-        json.WriteNumber("requests", latencies.Count);
-        json.WriteNumber("per_second", Math.Round(rate, 1));
-        foreach (var (name, fraction) in Percentiles)
-            json.WriteNumber(name.Replace('.', '_') + "_ms", latencies.Percentile(fraction) / 1e3);
-        json.WriteNumber("max_ms", latencies.MaxMicroseconds / 1e3);
-        json.WriteNumber("mean_ms", Math.Round(latencies.MeanMicroseconds / 1e3, 3));
+        var json = new JsonObject { ["requests"] = latencies.Count, ["per_second"] = Math.Round(rate, 1) };
+        foreach (var (name, fraction) in Percentiles) json[name.Replace('.', '_') + "_ms"] = latencies.Percentile(fraction) / 1e3;
+        json["max_ms"] = latencies.MaxMicroseconds / 1e3;
+        json["mean_ms"] = Math.Round(latencies.MeanMicroseconds / 1e3, 3);
+        return json;
     }
 
     private static double Rate(LatencyHistogram latencies, LoadResult result) =>

@@ -8,7 +8,7 @@ internal static class ThisProgram
     public const string Name = "aq";
 
     private static readonly string Executable =
-        Environment.ProcessPath ?? throw new CommandFailedException(ExitCode.Failed, "The path of this program is unknown.");
+        Environment.ProcessPath ?? throw new CommandFailedException("The path of this program is unknown.");
 
     private static readonly bool IsRunByDotnet =
         string.Equals(Path.GetFileNameWithoutExtension(Executable), "dotnet", StringComparison.OrdinalIgnoreCase);
@@ -31,7 +31,7 @@ internal static class ThisProgram
     }
 
     private static string Quote(string word) =>
-        !OperatingSystem.IsWindows() && word.AsSpan().ContainsAny("$`\"\\!") ? $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"
+        !OperatingSystem.IsWindows() && word.AsSpan().ContainsAny("$`\"\\!") ? $"'{word.Replace("'", @"'\''")}'"
         : word.Any(" '&;|<>()*?[]{}#".Contains) ? $"\"{word}\""
         : word;
 }

@@ -27,7 +27,7 @@ internal static class EventFile
     {
         using var input = TextInput.OpenLines("events", path, MaxLineBytes);
         if (input.IsPipe)
-            throw new CommandFailedException(ExitCode.Usage, $"{path} is a pipe, but an import reads twice. Save it to a file first.");
+            throw CommandFailedException.Usage($"{path} is a pipe, but an import reads twice. Save it to a file first.");
         while (input.ReadNonBlankLine() is { } line) yield return Parse(path, input.LineNumber, line) with { Line = input.LineNumber };
     }
 
@@ -68,7 +68,7 @@ internal static class EventFile
     private static ExportItem ParseNonEvent(JsonElement json, string id) => GetText(json, "kind") switch
     {
         "snapshot" => new ExportedSnapshot(id, GetCount(json, "sequence_nr"), ParseSnapshot(json)),
-        "record" => new ExportedRecord(
+        "record" => new ExportTrailer(
             id, GetFingerprint(json, "deleted_to"), Get(json, "needs_snapshot", "true or false", value => value.GetBoolean()),
             Get(json, "checksum", "16 hexadecimal digits", value => ParseChecksum(ToText(value)))),
         "loss" => new ExportedLoss(id, GetText(json, "error")),
@@ -82,7 +82,7 @@ internal static class EventFile
             value => DateTime.Parse(ToText(value), CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind));
         var payload = new Payload(
             Get(json, "serializer_id", "a number", value => value.GetInt32()), GetText(json, "serializer_manifest"), GetPayload(json));
-        return new(timestamp, payload) { Basis = json.TryGetProperty("last_event", out _) ? GetFingerprint(json, "last_event") : null };
+        return new(timestamp, payload) { LastEvent = json.TryGetProperty("last_event", out _) ? GetFingerprint(json, "last_event") : null };
     }
 
     private static long ParseChecksum(string text) =>
@@ -96,7 +96,7 @@ internal static class EventFile
         new(GetCount(json, name), Get(json, "last_writer", "a whole number", value => value.GetInt32()));
 
     private static long GetCount(JsonElement json, string name) =>
-        Get(json, name, "a whole number from 0", value => value.GetInt64() is >= 0 and var number ? number : throw new FormatException());
+        Get(json, name, "a whole number from 0", value => value.GetInt64() >= 0 ? value.GetInt64() : throw new FormatException());
 
     private static T Get<T>(JsonElement json, string name, string expected, Func<JsonElement, T> read)
     {

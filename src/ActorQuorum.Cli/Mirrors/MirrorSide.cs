@@ -108,8 +108,9 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         }
         catch (CommandFailedException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Rejected })
         {
-            var (key, more) = (NameKey(GetKey(batch.Success[0])), batch.Success.Count > 1 ? $" and {batch.Success.Count - 1} more" : "");
-            throw new CommandFailedException(ExitCode.Failed, $"cannot write the key '{key}'{more}: {e.Message}", e);
+            var key = NameKey(GetKey(batch.Success[0]));
+            var more = batch.Success.Count > 1 ? $" and {batch.Success.Count - 1} more" : "";
+            throw new CommandFailedException($"cannot write the key '{key}'{more}: {e.Message}", e);
         }
     }
 
@@ -127,7 +128,6 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         }
     }
 
-    /// <summary>Whether authentication is enabled.</summary>
     public async Task<bool> HasAuthenticationAsync()
     {
         try

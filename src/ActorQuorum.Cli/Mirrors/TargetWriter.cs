@@ -49,7 +49,6 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
         if (!state.IsNew && !isConfirmed)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"{state.Path} has no record of the mirror's writes, so it cannot show whether another client has written to the target. "
                 + $"If none has, add --continue-from {state.Revision}.");
         }
@@ -61,7 +60,7 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
             if (state.IsNew)
             {
                 throw new CommandFailedException(
-                    ExitCode.Failed, "the target has keys, which a mirror would delete. Use an empty cluster, or pass the --state file of "
+                    "the target has keys, which a mirror would delete. Use an empty cluster, or pass the --state file of "
                         + "the mirror that wrote these keys.");
             }
 
@@ -76,7 +75,6 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
     {
         if (await FindOtherWriteAsync() is not { } change) return;
         throw new CommandFailedException(
-            ExitCode.Failed,
             $"{change}. The mirror has stopped, because it would undo that change. To use the target as it is, add --finish "
             + "--without-source. To mirror again, use an empty target and a new --state.");
     }
@@ -84,9 +82,11 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
     /// <summary>Describes how another client has changed the target, or brings the record up to date and returns null.</summary>
     public async Task<string?> FindOtherWriteAsync()
     {
-        var (record, revision) = (Record, await ReadRevisionAsync());
+        var record = Record;
+        var revision = await ReadRevisionAsync();
         if (revision == record.Revision) return null;
-        var (versions, newValues) = (0UL, 0UL);
+        var versions = 0UL;
+        var newValues = 0UL;
         KeyValue? written = null;
         await foreach (var pair in target.ReadAsync(revision))
         {
@@ -113,12 +113,14 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
     public async Task<long> WriteAsync(IAsyncEnumerable<RequestOp> changes, Action? beforeBatch = null)
     {
         List<RequestOp> batch = [];
-        var (sizeBytes, count) = (0, 0L);
+        var sizeBytes = 0;
+        var count = 0L;
         await foreach (var change in changes)
         {
             if (batch.Count == MaxBatchKeys || sizeBytes + change.CalculateSize() > MaxBatchBytes) await FlushAsync();
             batch.Add(change);
-            (sizeBytes, count) = (sizeBytes + change.CalculateSize(), count + 1);
+            sizeBytes = sizeBytes + change.CalculateSize();
+            count++;
         }
 
         await FlushAsync();
@@ -128,7 +130,8 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
         {
             beforeBatch?.Invoke();
             if (batch.Count > 0) await WriteBatchAsync(batch);
-            (batch, sizeBytes) = ([], 0);
+            batch = [];
+            sizeBytes = 0;
         }
     }
 
@@ -190,7 +193,7 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
             if (response.Succeeded || Record.Digest != digestBefore) return;
         }
 
-        throw new CommandFailedException(ExitCode.Failed, "leases keep expiring in the target. Run the same command again to continue.");
+        throw new CommandFailedException("leases keep expiring in the target. Run the same command again to continue.");
     }
 
     /// <summary>Reads the keys of a batch at one revision. A key that does not exist has the revision zero.</summary>
@@ -212,5 +215,5 @@ internal sealed class TargetWriter(MirrorSide target, MirrorState state)
 
     private long GetRevision(ResponseHeader header) => header.ClusterId == state.Target
         ? header.Revision
-        : throw new CommandFailedException(ExitCode.Failed, "--to is now a different cluster. Use an empty target and a new --state.");
+        : throw new CommandFailedException("--to is now a different cluster. Use an empty target and a new --state.");
 }

@@ -21,7 +21,11 @@ internal sealed class VotingProcess
     private readonly VotingNode _node;
     private readonly ILogger _logger;
 
-    private VotingProcess(VotingNode node, ILogger logger) => (_node, _logger) = (node, logger);
+    private VotingProcess(VotingNode node, ILogger logger)
+    {
+        _node = node;
+        _logger = logger;
+    }
 
     /// <summary>Runs a node until it is asked to stop or stops by itself. Returns the exit code.</summary>
     public static async Task<int> RunAsync(VotingNodeOptions options, LoggingOptions logging, bool debug, bool belongsToCluster = false)
@@ -44,15 +48,15 @@ internal sealed class VotingProcess
         }
         catch (ArgumentException e)
         {
-            throw new CommandFailedException(ExitCode.Usage, GetMessage(e), e);
+            throw CommandFailedException.Usage(GetMessage(e), e);
         }
         catch (UnusableScriptException e)
         {
-            throw new CommandFailedException(ExitCode.Usage, e.Message, e);
+            throw CommandFailedException.Usage(e.Message, e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+            throw new CommandFailedException(e.Message, e);
         }
 
         return await new VotingProcess(node, loggers.CreateLogger<VotingProcess>()).ServeAsync(stop, service);
@@ -60,7 +64,7 @@ internal sealed class VotingProcess
 
     /// <summary>Returns the exception's message without the parameter name, which means nothing to users.</summary>
     public static string GetMessage(ArgumentException error) =>
-        error.Message.Replace($" (Parameter '{error.ParamName}')", "", StringComparison.Ordinal);
+        error.Message.Replace($" (Parameter '{error.ParamName}')", "");
 
     private async Task<int> ServeAsync(StopRequests stop, ServiceManager service)
     {
@@ -110,7 +114,7 @@ internal sealed class VotingProcess
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"the node stopped after an error: {e.Message}", e);
+            throw new CommandFailedException($"the node stopped after an error: {e.Message}", e);
         }
     }
 }

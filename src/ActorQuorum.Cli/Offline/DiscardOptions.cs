@@ -9,7 +9,7 @@ namespace ActorQuorum.Cli.Offline;
 /// The options <c>--give-up</c> and <c>--give-up-all</c> of <c>aq solo</c> and <c>aq recover</c>. A node that continues alone cannot repair
 /// corrupt data from other members, so the operator must explicitly agree to discard the affected keys.
 /// </summary>
-internal sealed class DiscardOptions
+internal sealed class DiscardOptions : IOptionGroup
 {
     private const int MaxNamedInAdvice = 5;
 
@@ -23,11 +23,7 @@ internal sealed class DiscardOptions
         Description = "Discard all corrupt values, and the keys in corrupt blocks of the index.",
     };
 
-    public void AddTo(Command command)
-    {
-        command.Add(_keys);
-        command.Add(_all);
-    }
+    public IEnumerable<Symbol> Symbols => [_keys, _all];
 
     public bool IsUsed(ParseResult parsed) => parsed.GetValue(_all) || parsed.GetValue(_keys) is [_, ..];
 
@@ -35,17 +31,17 @@ internal sealed class DiscardOptions
     /// <exception cref="CommandFailedException">The options do not cover all corrupt keys, or name an intact key.</exception>
     public List<LostKey> Choose(ParseResult parsed, OfflineNodeStore.StoredState state, string nodeName)
     {
-        var (lost, names) = (state.FindLostKeys(), (parsed.GetValue(_keys) ?? []).ToHashSet(StringComparer.Ordinal));
+        var lost = state.FindLostKeys();
+        var names = (parsed.GetValue(_keys) ?? []).ToHashSet();
 
         // Salvage is set if the key index itself is corrupt, and describes what could still be read.
         if (state.Salvage is not null) Describe(state, state.Salvage);
         foreach (var key in lost) Console.WriteLine($"corrupt   {key}");
         if (names.FirstOrDefault(name => !lost.Exists(key => key.IsAmong(new HashSet<string> { name }))) is { } intact)
-            throw new CommandFailedException(ExitCode.Failed, $"the key {intact} has no corrupt value. Nothing was changed.");
+            throw new CommandFailedException($"the key {intact} has no corrupt value. Nothing was changed.");
         if (state.Salvage is not null && !parsed.GetValue(_all))
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"the key index of {nodeName} is corrupt. Nothing was changed. Choose another member, restore a backup, "
                 + $"or continue with the {state.Salvage.KeptKeys} readable keys and without their history by adding: {_all.Name}");
         }
@@ -53,7 +49,6 @@ internal sealed class DiscardOptions
         if (parsed.GetValue(_all) || lost.TrueForAll(key => key.IsAmong(names))) return lost;
         var flags = lost.Count > MaxNamedInAdvice ? _all.Name : string.Join(' ', lost.Select(key => $"{_keys.Name} {key.Name}"));
         throw new CommandFailedException(
-            ExitCode.Failed,
             $"{nodeName} has corrupt values for these keys: {LostKey.List([.. lost.Select(key => key.Version.Key)])}. Nothing was changed. "
             + $"Choose another member, restore a backup, or continue without these values by adding: {flags}");
     }

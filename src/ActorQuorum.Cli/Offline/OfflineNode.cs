@@ -12,7 +12,7 @@ using ActorQuorum.Platform.LocalFiles;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>The common parts of commands that change a node's data directory: options, confirmation and errors.</summary>
-internal sealed class OfflineNode
+internal sealed class OfflineNode : IOptionGroup
 {
     private readonly ConfigurationOptions _configuration = new();
     private readonly Confirmation _confirmation = new();
@@ -26,9 +26,11 @@ internal sealed class OfflineNode
     /// <exception cref="DataDirectoryException">The directory cannot be opened, for example because its node is running.</exception>
     public static OfflineNodeStore OpenStore(NodeOptions options)
     {
-        var (files, root) = (new LocalFileSystem(), options.DataDirectory);
+        var files = new LocalFileSystem();
+        var root = options.DataDirectory;
         var lockPath = Path.Combine(root, DirectoryLock.LockName);
-        if (Environment.IsPrivilegedProcess && FileIdentity.FindOwner(lockPath) is > 0 and var owner)
+        var owner = Environment.IsPrivilegedProcess ? FileIdentity.FindOwner(lockPath) : 0;
+        if (owner > 0)
         {
             // A running node keeps its lock, so nothing is written, and some commands then call the node instead.
             using var directoryLock = files.TryLock(lockPath);
@@ -54,7 +56,7 @@ internal sealed class OfflineNode
     {
         var addresses = members.Members.Select(member => member.Contact.PeerAddress);
         if (ReplacementGuard.FindConflictAsync(options, source, intent, addresses).GetAwaiter().GetResult() is { } conflict)
-            throw new CommandFailedException(ExitCode.Failed, $"{conflict} {advice}");
+            throw new CommandFailedException($"{conflict} {advice}");
     }
 
     public static void PrintKind(bool isFork) => Console.WriteLine(isFork
@@ -68,11 +70,7 @@ internal sealed class OfflineNode
         Console.WriteLine("Set cluster.join to all client addresses on every member, so that a member can rejoin after losing its disk.");
     }
 
-    public void AddTo(Command command)
-    {
-        _configuration.AddTo(command);
-        command.Add(_confirmation.Option);
-    }
+    public IEnumerable<Symbol> Symbols => [.. _configuration.Symbols, _confirmation.Option];
 
     public NodeOptions LoadOptions(ParseResult parsed)
     {
@@ -90,7 +88,7 @@ internal sealed class OfflineNode
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+            throw new CommandFailedException(e.Message, e);
         }
     }
 
@@ -110,7 +108,7 @@ internal sealed class OfflineNode
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+            throw new CommandFailedException(e.Message, e);
         }
     }
 

@@ -26,7 +26,7 @@ internal sealed class SnapshotSummary
             new("keys", content.Keys, "totalKey"),
             new("size", content.SizeBytes, "totalSize"),
             new("hash", content.Hash),
-            new("cluster", content.Header.ClusterId.ToString("x16", CultureInfo.InvariantCulture)),
+            new("cluster", $"{content.Header.ClusterId:x16}"),
             new("created", content.Header.Created),
         ];
     }
@@ -53,7 +53,7 @@ internal sealed class SnapshotSummary
     /// <summary>Opens a snapshot that the user has named.</summary>
     public static IFile Open(string path) => Directory.Exists(path)
         ? throw new CommandFailedException(
-            ExitCode.Failed, $"{path} is a directory. Name a snapshot file, or member/snap/db in the data directory of a stopped etcd.")
+            $"{path} is a directory. Name a snapshot file, or member/snap/db in the data directory of a stopped etcd.")
         : LocalFile.OpenRead(path);
 
     /// <exception cref="IOException">The snapshot is corrupt, or cannot be used.</exception>
@@ -104,6 +104,6 @@ internal sealed class SnapshotSummary
     {
         public string ToText(string timeFormat) => Value is DateTimeOffset time
             ? time.ToString(timeFormat, CultureInfo.InvariantCulture)
-            : string.Create(CultureInfo.InvariantCulture, $"{Value}");
+            : $"{Value}";
     }
 }

@@ -51,9 +51,9 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
     /// </summary>
     public void Write(ExportItem item)
     {
-        if (item is ExportedEvent next)
+        if (item is ExportedEvent exported)
         {
-            Write(next.Found);
+            Write(exported.Found);
             return;
         }
 
@@ -63,26 +63,25 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
 
     private static void WriteFields(Utf8JsonWriter json, ExportItem item)
     {
-        json.WriteString("kind", item switch { ExportedSnapshot => "snapshot", ExportedRecord => "record", _ => "loss" });
+        json.WriteString("kind", item switch { ExportedSnapshot => "snapshot", ExportTrailer => "record", _ => "loss" });
         json.WriteString("persistence_id", item.PersistenceId);
         switch (item)
         {
             case ExportedSnapshot(_, var sequenceNr, var snapshot):
                 json.WriteNumber("sequence_nr", sequenceNr);
-                json.WriteString("timestamp", snapshot.Timestamp.ToString("O", CultureInfo.InvariantCulture));
+                json.WriteString("timestamp", $"{snapshot.Timestamp:O}");
 
-                // The basis identifies the last event that the snapshot includes.
-                if (snapshot.Basis is { } basis) json.WriteNumber("last_event", basis.SequenceNr);
-                if (snapshot.Basis is { } fingerprint) json.WriteNumber("last_writer", fingerprint.Writer);
+                if (snapshot.LastEvent is { } lastEvent) json.WriteNumber("last_event", lastEvent.SequenceNr);
+                if (snapshot.LastEvent is { } fingerprint) json.WriteNumber("last_writer", fingerprint.WriterHash);
                 json.WriteNumber("serializer_id", snapshot.Payload.SerializerId);
                 json.WriteString("serializer_manifest", snapshot.Payload.Manifest);
                 json.WriteBase64String("payload_base64", snapshot.Payload.Bytes);
                 break;
-            case ExportedRecord record:
-                json.WriteNumber("deleted_to", record.Deleted.SequenceNr);
-                json.WriteNumber("last_writer", record.Deleted.Writer);
-                json.WriteBoolean("needs_snapshot", record.NeedsSnapshot);
-                json.WriteString("checksum", record.Checksum.ToString("x16", CultureInfo.InvariantCulture));
+            case ExportTrailer trailer:
+                json.WriteNumber("deleted_to", trailer.Deleted.SequenceNr);
+                json.WriteNumber("last_writer", trailer.Deleted.WriterHash);
+                json.WriteBoolean("needs_snapshot", trailer.NeedsSnapshot);
+                json.WriteString("checksum", $"{trailer.Checksum:x16}");
                 break;
             case ExportedLoss loss:
                 json.WriteString("error", loss.Problem);
@@ -99,13 +98,13 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
 
     private static string Time(long ticks) => ticks >= 0 && ticks <= DateTime.MaxValue.Ticks
         ? new DateTime(ticks, DateTimeKind.Utc).ToString("O", CultureInfo.InvariantCulture)
-        : ticks.ToString(CultureInfo.InvariantCulture);
+        : $"{ticks}";
 
     private string ToText(FoundEvent found)
     {
         var (_, id, stored) = found;
         var offset = hasOffsets ? $"{found.OffsetText}  " : "";
-        var label = FormattableString.Invariant($"{offset}{TerminalText.Escape(id)} #{stored.SequenceNr}");
+        var label = $"{offset}{TerminalText.Escape(id)} #{stored.SequenceNr}";
         if (stored.Corruption is { } corruption) return $"{label}  {corruption.Message}";
         var bytes = UnsafeByteOperations.UnsafeWrap(Compact(stored.Payload.Bytes) ?? stored.Payload.Bytes);
         string[] parts =

@@ -20,7 +20,6 @@ internal static class DebugCommand
             Description = "The name or ID of a member, or the client address (host:port) of any node.", Arity = ArgumentArity.ZeroOrOne,
         };
         var all = new Option<bool>("--all") { Description = "Show all members, side by side." };
-        var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             "debug",
             "Shows the internal state of a node, such as its log, followers and queues. The command also works when the cluster has no "
@@ -33,19 +32,16 @@ internal static class DebugCommand
         {
             node, all,
         };
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
             var hasNode = parsed.GetValue(node) is not null;
             if (hasNode == parsed.GetValue(all))
-                throw new CommandFailedException(ExitCode.Usage, "pass either a NODE (its name, ID or client address) or --all, not both.");
-            using var etcd = client.Connect(parsed);
-            var targets = await FindTargetsAsync(etcd, parsed.GetValue(node));
-            var dumps = await Task.WhenAll(targets.Select(target => GetDumpAsync(etcd, target)));
-            DumpOutput.Print(dumps, client.Format(parsed));
+                throw CommandFailedException.Usage("pass either a NODE (its name, ID or client address) or --all, not both.");
+            var targets = await FindTargetsAsync(client.Etcd, parsed.GetValue(node));
+            var dumps = await Task.WhenAll(targets.Select(target => GetDumpAsync(client.Etcd, target)));
+            DumpOutput.Print(dumps, client.Format);
             return GetExitCode(dumps);
-        });
-        return command;
+        }, OutputFormat.Table);
     }
 
     private static async Task<Target[]> FindTargetsAsync(EtcdClient etcd, string? node)
@@ -57,7 +53,7 @@ internal static class DebugCommand
         return match is not null
             ? [ToTarget(match)]
             : throw new CommandFailedException(
-                ExitCode.Failed, $"'{node}' is not a member; the members are {string.Join(", ", members.Select(member => member.Name))}.");
+                $"'{node}' is not a member; the members are {string.Join(", ", members.Select(member => member.Name))}.");
     }
 
     private static bool MatchesId(ulong id, string text) =>
@@ -66,7 +62,7 @@ internal static class DebugCommand
     private static Target ToTarget(Member member) => new(
         member.Name,
         EndpointAddress.Parse(member.ClientURLs.FirstOrDefault() ?? "")
-            ?? throw new CommandFailedException(ExitCode.Failed, $"{member.Name} has no valid client address (http://host:port)."));
+            ?? throw new CommandFailedException($"{member.Name} has no valid client address (http://host:port)."));
 
     private static async Task<MemberDump> GetDumpAsync(EtcdClient etcd, Target target)
     {
@@ -108,8 +104,7 @@ internal static class DebugCommand
     {
         if (dumps.Any(dump => dump.Dump is not null)) return ExitCode.Ok;
         return dumps is [var only]
-            ? throw new CommandFailedException(
-                ExitCode.Failed, $"{only.Address}: {only.Reason}. Is this an ActorQuorum node? Check with `aq status`.")
+            ? throw new CommandFailedException($"{only.Address}: {only.Reason}. Is this an ActorQuorum node? Check with `aq status`.")
             : ExitCode.NoQuorum;
     }
 

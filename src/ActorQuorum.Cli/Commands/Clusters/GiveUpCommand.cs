@@ -22,7 +22,6 @@ internal static class GiveUpCommand
         {
             Description = "Continue even if a member does not respond. That member's copies of the values are discarded when it returns.",
         };
-        var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "give-up",
             "Lists or discards keys whose values are corrupt on every member. Without arguments, the command only lists the keys. "
@@ -33,18 +32,14 @@ internal static class GiveUpCommand
         {
             keys, all, withoutAbsent,
         };
-        client.AddTo(command);
-        command.SetAction(async parsed =>
+        return command.WithClient(async (parsed, client) =>
         {
-            using var etcd = client.Connect(parsed);
             var request = new GiveUpRequest
             {
                 Keys = { parsed.GetValue(keys) ?? [] }, All = parsed.GetValue(all), WithoutAbsent = parsed.GetValue(withoutAbsent),
             };
-            await RunAsync(etcd, request, client.Timeout(parsed), client.Format(parsed));
-            return ExitCode.Ok;
+            await RunAsync(client.Etcd, request, client.Timeout, client.Format);
         });
-        return command;
     }
 
     /// <summary>
@@ -53,7 +48,9 @@ internal static class GiveUpCommand
     /// </summary>
     private static async Task RunAsync(EtcdClient etcd, GiveUpRequest request, TimeSpan timeout, OutputFormat format)
     {
-        var (isListing, found, failures) = (!request.All && request.Keys.Count == 0, new List<string>(), new List<string>());
+        var isListing = !request.All && request.Keys.Count == 0;
+        var found = new List<string>();
+        var failures = new List<string>();
         foreach (var endpoint in etcd.Endpoints.TakeWhile(_ => found.Count == 0))
         {
             try
@@ -80,11 +77,10 @@ internal static class GiveUpCommand
             }
         }
 
-        if (found.Count == 0 && failures.Count > 0) throw new CommandFailedException(ExitCode.Failed, string.Join("; ", failures));
+        if (found.Count == 0 && failures.Count > 0) throw new CommandFailedException(string.Join("; ", failures));
         if (request.Keys.Except(found).ToList() is { Count: > 0 } kept)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"these keys are not known to be lost, and were left unchanged: {string.Join(", ", kept)}. "
                 + "`aq give-up` lists the lost keys.");
         }

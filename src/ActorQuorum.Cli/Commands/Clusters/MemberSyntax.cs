@@ -53,13 +53,12 @@ internal static class MemberSyntax
         members.FirstOrDefault(member => member.Name == word)
         ?? members.FirstOrDefault(member => Invocation.Show.Id(member.ID) == word.ToLowerInvariant().TrimStart('0'))
         ?? throw new CommandFailedException(
-            ExitCode.Failed,
             $"there is no member '{word}'; the members are "
             + $"{string.Join(", ", members.Select(member => member.Name.Length > 0 ? member.Name : Invocation.Show.Id(member.ID)))}."))];
 
     private static AddedMember? Parse(string word, ArgumentResult result)
     {
-        var equals = word.IndexOf('=', StringComparison.Ordinal);
+        var equals = word.IndexOf('=');
         var addresses = equals < 0 ? [] : word[(equals + 1)..].Split(',');
         if (equals <= 0 || addresses.Length > 2 || MembersReader.ValidateName(word[..equals]) is not null
             || addresses.Any(address => ToUrl(address) is null))

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Globalization;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
@@ -17,7 +17,6 @@ internal static class StatusCommand
 {
     public static Command Build()
     {
-        var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             "status",
             "Shows the role, log position, size and problems of each endpoint. The output includes the term, version, feature level and "
@@ -25,18 +24,15 @@ internal static class StatusCommand
             "aq status",
             "aq status -o json",
             "aq status --endpoints 127.0.0.1:2391,127.0.0.1:2392 --timeout 1s");
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (_, client) =>
         {
-            using var etcd = client.Connect(parsed);
-            var rows = await Task.WhenAll(etcd.Endpoints.Select(endpoint => GetRowAsync(etcd, endpoint)));
-            Print(rows, client.Format(parsed));
+            var rows = await Task.WhenAll(client.Etcd.Endpoints.Select(endpoint => GetRowAsync(client.Etcd, endpoint)));
+            Print(rows, client.Format);
             if (rows.All(row => row.Status is null) && rows.Any(row => EtcdErrors.NeedsLogin(row.Reason)))
-                throw new CommandFailedException(ExitCode.Failed, EtcdClient.NoUserAdvice);
+                throw new CommandFailedException(EtcdClient.NoUserAdvice);
             ThrowIfSeveralClusters(rows);
             return GetExitCode(rows);
-        });
-        return command;
+        }, OutputFormat.Table);
     }
 
     private static void ThrowIfSeveralClusters(Row[] rows)
@@ -49,7 +45,6 @@ internal static class StatusCommand
         ];
         if (clusters.Length <= 1) return;
         throw new CommandFailedException(
-            ExitCode.Failed,
             $"the endpoints belong to {clusters.Length} different clusters, which do not share their data: {string.Join(", ", clusters)}. "
             + "Check the endpoints. If several members were restored or recovered, keep one of them. "
             + "Stop and reset the others, add them with `aq member add`, and start them with --join.");
@@ -84,7 +79,7 @@ internal static class StatusCommand
     {
         if (format == OutputFormat.Json)
         {
-            PrintJson(rows);
+            JsonOutput.Print(rows, ToJson);
             return;
         }
 
@@ -154,41 +149,40 @@ internal static class StatusCommand
         Tables.Escape(row.Name),
         Tables.Escape(row.Address),
         Coloured(Role(status)),
-        status.RaftTerm.ToString(CultureInfo.InvariantCulture),
-        status.RaftIndex.ToString(CultureInfo.InvariantCulture),
-        status.RaftAppliedIndex.ToString(CultureInfo.InvariantCulture),
+        $"{status.RaftTerm}",
+        $"{status.RaftIndex}",
+        $"{status.RaftAppliedIndex}",
         Show.Size(status.DbSize),
     ];
 
-    private static void PrintJson(Row[] rows) => JsonOutput.Print(json => json.WriteObjects(rows, row =>
+    private static JsonObject ToJson(Row row)
     {
-        json.WriteString("endpoint", row.Address);
-        if (row.Status is not { } status)
+        if (row.Status is not { } status) return new() { ["endpoint"] = row.Address, ["error"] = row.Reason };
+        var json = new JsonObject
         {
-            json.WriteString("error", row.Reason);
-            return;
-        }
-
-        json.WriteString("name", row.Name);
-        json.WriteString("id", Show.Id(status.Header.MemberId));
-        json.WriteString("cluster", Show.Id(status.Header.ClusterId));
-        json.WriteString("role", Role(status));
-        json.WriteNumber("term", status.RaftTerm);
-        json.WriteNumber("index", status.RaftIndex);
-        json.WriteNumber("applied", status.RaftAppliedIndex);
-        json.WriteNumber("size_bytes", status.DbSize);
-        SpaceOutput.Write(json, status);
-        json.WriteString("version", Version(status));
+            ["endpoint"] = row.Address,
+            ["name"] = row.Name,
+            ["id"] = Show.Id(status.Header.MemberId),
+            ["cluster"] = Show.Id(status.Header.ClusterId),
+            ["role"] = Role(status),
+            ["term"] = status.RaftTerm,
+            ["index"] = status.RaftIndex,
+            ["applied"] = status.RaftAppliedIndex,
+            ["size_bytes"] = status.DbSize,
+        };
+        SpaceOutput.AddTo(json, status);
+        json["version"] = Version(status);
         if (GetLevels(status) is var (level, supported))
         {
-            json.WriteNumber("feature_level", level);
-            json.WriteNumber("supported_feature_level", supported);
+            json["feature_level"] = level;
+            json["supported_feature_level"] = supported;
         }
 
-        json.WriteString("data_directory", status.DataDirectory);
-        json.WriteStrings("errors", status.Errors);
-        ProblemOutput.Write(json, status);
-    }));
+        json["data_directory"] = status.DataDirectory;
+        json["errors"] = status.Errors.ToJson();
+        ProblemOutput.AddTo(json, status);
+        return json;
+    }
 
     /// <summary>Returns the ActorQuorum version, or the etcd version if the server is not an ActorQuorum node.</summary>
     private static string Version(StatusResponse status) =>

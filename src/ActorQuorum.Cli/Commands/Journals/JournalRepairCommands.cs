@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
@@ -102,13 +103,13 @@ internal static class JournalRepairCommands
                 return;
             }
 
-            JsonOutput.Print(json => json.WriteObject(() =>
+            JsonOutput.Print(new JsonObject
             {
-                json.WriteNumber("events", import.Imported);
-                json.WriteNumber("skipped", import.Skipped);
-                json.WriteNumber("incomplete_ids", import.IncompleteIds.Count);
-                json.WriteNumber("snapshots", import.Snapshots);
-            }));
+                ["events"] = import.Imported,
+                ["skipped"] = import.Skipped,
+                ["incomplete_ids"] = import.IncompleteIds.Count,
+                ["snapshots"] = import.Snapshots,
+            });
         });
     }
 
@@ -118,8 +119,7 @@ internal static class JournalRepairCommands
         var missing = await ExportComparison.FindMissingAsync(
             journal.Router, journal.Snapshots, persistenceId, EventFile.Read(path), CancellationToken.None);
         if (missing is null) return;
-        throw new CommandFailedException(
-            ExitCode.Usage,
+        throw CommandFailedException.Usage(
             $"{path} lacks {missing} of '{persistenceId}', so nothing was erased. Stop its actor, and export the ID to "
             + "another file. Copy the new lines into the file that you will import, and pass the new, unedited export to --exported.");
     }
@@ -134,7 +134,7 @@ internal static class JournalRepairCommands
         }
         catch (InvalidLineException e)
         {
-            var subject = e.Item is ExportedEvent next ? $"event {next.Event.SequenceNr} of " : "";
+            var subject = e.Item is ExportedEvent exported ? $"event {exported.Event.SequenceNr} of " : "";
             throw EventFile.Invalid(path, e.Item.Line, $"{subject}'{TerminalText.Escape(e.Item.PersistenceId)}' {e.Message}");
         }
     }

@@ -51,9 +51,10 @@ internal static class RunCommand
             "aq run -c config/n1.conf",
             "aq run -c config/cluster.conf -n n2 -d",
             "aq run -c n4.conf --join 127.0.0.1:2391",
-            "aq run -c appsettings.json --set election.timeout=1s");
-        configuration.AddTo(command);
-        foreach (var option in (Option[])[runtime, join, debug, isChildProcess]) command.Add(option);
+            "aq run -c appsettings.json --set election.timeout=1s")
+        {
+            configuration, runtime, join, debug, isChildProcess,
+        };
         command.SetAction((parsed, _) =>
         {
             var isChild = parsed.GetValue(isChildProcess);
@@ -81,8 +82,8 @@ internal static class RunCommand
     {
         if (runtime is not null) options = options with { Runtime = SettingsReader.Runtimes[runtime] };
         if (join is not null && options.Election.Protocol == ElectionProtocol.Constant)
-            throw new CommandFailedException(
-                ExitCode.Usage, "--join needs election.protocol = raft. In the broadcast election, nodes discover each other.");
+            throw CommandFailedException.Usage(
+                "--join needs election.protocol = raft. In the broadcast election, nodes discover each other.");
         if (options.Election.Protocol == ElectionProtocol.Constant)
         {
             foreach (var warning in options.Warnings) ErrorLine.Write(warning);

@@ -65,16 +65,15 @@ internal sealed class SoloCommand
 
     private DocumentedCommand Attach(DocumentedCommand command, Func<ParseResult, ClusterIntent> getIntent)
     {
-        _node.AddTo(command);
-        _discardOptions.AddTo(command);
+        command.Add(_node);
+        command.Add(_discardOptions);
         command.SetAction((parsed, _) =>
         {
             var options = _node.LoadOptions(parsed);
             return OfflineNode.RunAsync(
                 () => ChangeStoppedNode(parsed, options, getIntent(parsed)),
                 inUse => _discardOptions.IsUsed(parsed)
-                    ? throw new CommandFailedException(
-                        ExitCode.Usage,
+                    ? throw CommandFailedException.Usage(
                         $"{options.Name} is running. Run `aq {command.Name}` without discarding keys, and then `aq give-up`.")
                     : ChangeRunningNodeAsync(parsed, new(options, inUse), getIntent(parsed)));
         });

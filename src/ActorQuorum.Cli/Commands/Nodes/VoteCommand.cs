@@ -156,8 +156,7 @@ internal static class VoteCommand
             catch (CommandFailedException e) when (e.InnerException is InsecurePeersException)
             {
                 // The transport's own message names settings, which this command ignores.
-                throw new CommandFailedException(
-                    ExitCode.Usage,
+                throw CommandFailedException.Usage(
                     $"anyone who can reach {parsed.GetValue(Address)} could join the election. Pass --cacert, --cert and --key "
                     + "(`aq certs` creates the files), or --insecure if only your nodes can reach this port.",
                     e);
@@ -195,10 +194,12 @@ internal static class VoteCommand
     /// <summary>Returns Akka's settings for TLS, or null without certificates.</summary>
     private static Config? CreateTlsConfig(ParseResult parsed)
     {
-        var (authority, certificate, key) = (parsed.GetValue(CaCertificate), parsed.GetValue(Certificate), parsed.GetValue(Key));
+        var authority = parsed.GetValue(CaCertificate);
+        var certificate = parsed.GetValue(Certificate);
+        var key = parsed.GetValue(Key);
         if (authority is null && certificate is null && key is null) return null;
         if (authority is null || certificate is null)
-            throw new CommandFailedException(ExitCode.Usage, "TLS needs both --cacert and --cert.");
+            throw CommandFailedException.Usage("TLS needs both --cacert and --cert.");
         return ConfigurationFactory.ParseString(
             $$"""
             akka.remote.socket.tls {
@@ -210,7 +211,7 @@ internal static class VoteCommand
     }
 
     private static string Quote(string path) =>
-        $"\"{path.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+        $"\"{path.Replace("\\", "\\\\").Replace("\"", "\\\"")}\"";
 
     /// <summary>
     /// Validates the role scripts (the programs that run when the node becomes master or slave) here, so that errors refer to command-line
@@ -229,7 +230,7 @@ internal static class VoteCommand
         }
         catch (UnusableScriptException e)
         {
-            throw new CommandFailedException(ExitCode.Usage, e.Message, e);
+            throw CommandFailedException.Usage(e.Message, e);
         }
     }
 

@@ -56,9 +56,8 @@ internal static class BenchCommand
             "aq bench put --endpoints 127.0.0.1:2379     # any etcd-compatible server",
             $"aq del \"\" --prefix --namespace {BenchNamespace}       # deletes the keys of the benchmark")
         {
-            Kind, Clients, Connections, Duration, Warmup, ValueBytes, Keys, Reads, Serializable, Output.Option, User,
+            Kind, Clients, Connections, Duration, Warmup, ValueBytes, Keys, Reads, Serializable, Output, User, Endpoints,
         };
-        Endpoints.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
             var plan = CreatePlan(parsed);
@@ -94,7 +93,7 @@ internal static class BenchCommand
         }
         catch (OperationCanceledException e) when (stop.IsCancellationRequested)
         {
-            throw new CommandFailedException(ExitCode.Failed, "stopped before anything was measured.", e);
+            throw new CommandFailedException("stopped before anything was measured.", e);
         }
     }
 

@@ -22,7 +22,8 @@ internal sealed class SeedNodeNotice : LoggerFactoryLogger
         var filters = builder.Setups.OfType<LogFilterSetup>().LastOrDefault()?.Filters ?? [];
         builder.AddSetup(new LogFilterBuilder().AddRange(filters).ExcludeMessageContaining(Text).Build());
         var loggers = builder.Configuration.HasValue ? builder.Configuration.Value.GetStringList("akka.loggers", []) : [];
-        var (original, own) = (typeof(LoggerFactoryLogger).AssemblyQualifiedName!, typeof(SeedNodeNotice).AssemblyQualifiedName!);
+        var original = typeof(LoggerFactoryLogger).AssemblyQualifiedName!;
+        var own = typeof(SeedNodeNotice).AssemblyQualifiedName!;
         if (!loggers.Contains(original)) return;
         var names = loggers.Select(name => (name == original ? own : name).ToHocon());
         builder.AddHocon($"akka.loggers = [{string.Join(", ", names)}]", HoconAddMode.Prepend);
@@ -30,6 +31,6 @@ internal sealed class SeedNodeNotice : LoggerFactoryLogger
 
     protected override void Log(LogEvent log, ActorPath path)
     {
-        if (log is not Info || log.Message?.ToString()?.Contains(Text, StringComparison.Ordinal) != true) base.Log(log, path);
+        if (log is not Info || log.Message?.ToString()?.Contains(Text) != true) base.Log(log, path);
     }
 }

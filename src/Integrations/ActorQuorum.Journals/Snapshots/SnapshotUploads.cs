@@ -30,13 +30,15 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
     /// <summary>Writes all chunks, and returns the revision of the marker.</summary>
     public async Task<long> WriteAsync(KeyName id, Guid upload, byte[] bytes, Compare[] conditions, CancellationToken cancellationToken)
     {
-        var (key, value) = (keys.Upload(id), new PackedWriter().Bytes(upload.ToByteArray(bigEndian: true)).ToValue());
+        var key = keys.Upload(id);
+        var value = new PackedWriter().Bytes(upload.ToByteArray(bigEndian: true)).ToValue();
         if ((await _reader.GetAsync(key, cancellationToken).AnyContext()).Entry is { } unfinished)
             await DiscardAsync(unfinished, cancellationToken).AnyContext();
 
         // Each chunk rewrites the marker, on condition that the marker is unchanged. Revision zero requires that it does not exist yet.
         var revision = 0L;
-        for (var (number, remaining) = (0, bytes.AsMemory()); !remaining.IsEmpty; number++)
+        var remaining = bytes.AsMemory();
+        for (var number = 0; !remaining.IsEmpty; number++)
         {
             var chunk = remaining[..Math.Min(chunkBytes, remaining.Length)];
             var txn = new TxnRequest
@@ -44,8 +46,9 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
                 Compare = { Txn.ModifiedAt(key, revision), conditions },
                 Success = { Txn.Put(key, value), Txn.Put(keys.Chunk(upload, number), Txn.Wrap(chunk)) },
             };
-            (var response, revision) = await store.CommitAsync(txn, cancellationToken).AnyContext();
-            if (!response.Succeeded) throw Interrupted();
+            var committed = await store.CommitAsync(txn, cancellationToken).AnyContext();
+            if (!committed.Response.Succeeded) throw Interrupted();
+            revision = committed.Revision;
             remaining = remaining[chunk.Length..];
         }
 
@@ -55,7 +58,8 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
     /// <summary>Returns the bytes of a large snapshot, or null if chunks are missing.</summary>
     public async Task<byte[]?> ReadAsync(StoreReader loader, Guid upload, int sizeBytes, CancellationToken cancellationToken)
     {
-        var (bytes, length) = (new byte[sizeBytes], 0);
+        var bytes = new byte[sizeBytes];
+        var length = 0;
         await foreach (var page in loader.ReadPagesAsync(keys.Chunks(upload), 1, cancellationToken).AnyContext())
         {
             foreach (var chunk in page)

@@ -59,7 +59,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
 
         bool HasAll(Projection projection) =>
-            _stored.All(next => IsDeleted(next.Key) || !projection.Matches(next.Value) || projection.Seen.Contains(next.Key));
+            _stored.All(pair => IsDeleted(pair.Key) || !projection.Matches(pair.Value) || projection.Seen.Contains(pair.Key));
     }
 
     private static void Require(bool condition, string guarantee, FormattableString problem)
@@ -87,9 +87,9 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
     private bool IsDeleted((string Id, long SequenceNr) key) => key.SequenceNr <= _deletedTo.GetValueOrDefault(key.Id);
 
-    private void RecordEvent(string id, StoredEvent next) => Require(
-        _stored.TryAdd((id, next.SequenceNr), next.Timestamp) || _stored[(id, next.SequenceNr)] == next.Timestamp,
-        "OneEventPerSequenceNumber", $"'{id}' has two different events with number {next.SequenceNr}");
+    private void RecordEvent(string id, StoredEvent stored) => Require(
+        _stored.TryAdd((id, stored.SequenceNr), stored.Timestamp) || _stored[(id, stored.SequenceNr)] == stored.Timestamp,
+        "OneEventPerSequenceNumber", $"'{id}' has two different events with number {stored.SequenceNr}");
 
     private void RecordOffset(FoundEvent found) => Require(
         _serialsByOffset.TryAdd(found.Offset, found.Event.Timestamp) || _serialsByOffset[found.Offset] == found.Event.Timestamp,
@@ -111,12 +111,13 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
     private async Task<long> RecoverAsync(QuorumStore store, string id)
     {
-        var (reader, missing) = (new EventReader(new(store), s_keys), _stored.Keys.Where(key => key.Id == id).ToHashSet());
+        var reader = new EventReader(new(store), s_keys);
+        var missing = _stored.Keys.Where(key => key.Id == id).ToHashSet();
         var (highest, _) = await reader.ReadHighestAsync(KeyName.Of(id), default);
         await foreach (var page in reader.ReadAsync(KeyName.Of(id), 1, highest, default))
         {
-            page.ForEach(next => RecordEvent(id, next));
-            missing.ExceptWith(page.Select(next => (id, next.SequenceNr)));
+            page.ForEach(stored => RecordEvent(id, stored));
+            missing.ExceptWith(page.Select(stored => (id, stored.SequenceNr)));
         }
 
         // Deleted events may be missing, but the highest sequence number must still cover them.
@@ -132,16 +133,16 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         foreach (var id in s_ids.Where(_ => programs.Random.Below(2) == 0))
             writes.Add((CreateWrite(id, await RecoverAsync(store, id), out var events), events));
         await program.DelayAsync(s_maxPause / 4);
-        var batch = writes.ConvertAll(next => next.Write);
+        var batch = writes.ConvertAll(pending => pending.Write);
         if (batch.Count == 0) return;
 
         // A random IndexPacking (Auto, On or Off) controls whether the committer stores the query index entries of several writes under one
         // key.
         await new RecordCommitter(store, s_keys, (IndexPacking)programs.Random.Below(3)).CommitAsync(batch);
-        foreach (var (write, events) in writes.Where(next => next.Write.Task.Exception is null))
+        foreach (var (write, events) in writes.Where(pending => pending.Write.Task.Exception is null))
         {
             var id = write.PersistenceId;
-            Array.ForEach(events, next => RecordEvent(id, next));
+            Array.ForEach(events, stored => RecordEvent(id, stored));
             _acknowledged++;
 
             // After a quarter of the writes, delete all but the last few events, except for the first persistence ID.
@@ -189,8 +190,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
         var expected = 1L;
         await foreach (var page in reader.ReadAsync(write.Id, 1, long.MaxValue, default))
-            foreach (var next in page)
-                Require(next.SequenceNr == expected++, "JournalsHaveNoHoles", $"'{id}' lacks the event before {next.SequenceNr}");
+            foreach (var stored in page)
+                Require(stored.SequenceNr == expected++, "JournalsHaveNoHoles", $"'{id}' lacks the event before {stored.SequenceNr}");
     }
 
     /// <summary>
@@ -205,7 +206,9 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         using var client = programs.Connect(program, programs.Cluster, soloNode);
         var store = client.Store;
         await KeepWritingAsync(store, s_ids[0]);
-        var (queries, offset, id) = (new JournalQueries(store, s_keys, isLive: false), _projections[0].Offset, $"alone {_serial}");
+        var queries = new JournalQueries(store, s_keys, isLive: false);
+        var offset = _projections[0].Offset;
+        var id = $"alone {_serial}";
         var write = CreateWrite(id, 0, out var events);
         await new RecordCommitter(store, s_keys).CommitAsync([write]);
         await write.Task;

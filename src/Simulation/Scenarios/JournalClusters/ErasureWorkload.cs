@@ -33,7 +33,7 @@ internal sealed class ErasureWorkload(ClusterSet clusters, EventLedger ledger)
         _number++;
         var id = $"{clusters.Random.Below(9999)}-erased-{_number}!";
         var secret = $"secret-{_number}!";
-        var writer = new SlicedWriter(router, IndexPacking.On);
+        var writer = new MultiClusterWriter(router, IndexPacking.On);
         var highest = 0L;
         for (var round = 0; round < 3; round++)
         {
@@ -53,7 +53,7 @@ internal sealed class ErasureWorkload(ClusterSet clusters, EventLedger ledger)
             foreach (var (node, path) in cluster.Nodes.SelectMany(node => node.Disk.Paths, (node, path) => (node, path)))
             {
                 var text = Encoding.Latin1.GetString(node.Disk.Bytes(path));
-                var found = Array.Find([secret, id], part => text.Contains(part, StringComparison.Ordinal));
+                var found = Array.Find([secret, id], part => text.Contains(part));
                 Require(found is null, "ErasedBytesAreGone", $"{path} of {node.Name} in cluster {name} still has '{found}'");
             }
         }

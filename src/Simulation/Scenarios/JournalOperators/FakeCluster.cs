@@ -44,11 +44,8 @@ internal sealed class FakeCluster
 
     public ReadOnlyMemory<byte>[] SaveBackup() => [.. _log];
 
-    /// <summary>
-    /// Returns this cluster's <i>share</i>: its stored copy of the routing map, which assigns the journal's persistence IDs to clusters.
-    /// Returns null if it has none.
-    /// </summary>
-    public JournalShare? FindShare(PersistenceKeys keys) => _store.View.Keys.FindShare(keys.Share.Span);
+    /// <summary>Returns the record of which slices are assigned to this cluster, or null if it has none.</summary>
+    public JournalShare? FindAssignment(PersistenceKeys keys) => _store.View.Keys.FindShare(keys.Share.Span);
 
     /// <summary>Returns the serial number of each stored event, with the revision at which it was stored.</summary>
     public IEnumerable<(int Serial, long Revision)> ListEvents(PersistenceKeys keys)
@@ -58,7 +55,7 @@ internal sealed class FakeCluster
         var records = RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, request)).Payload.Span).Kvs;
         return records.SelectMany(
             stored => EventRecord.Decode(stored).Events,
-            (stored, next) => (BitConverter.ToInt32(next.Payload.Bytes), stored.CreateRevision));
+            (stored, storedEvent) => (BitConverter.ToInt32(storedEvent.Payload.Bytes), stored.CreateRevision));
     }
 
     /// <summary>Applies a command. A journal append is first stamped with the cluster ID and the time, as a real leader would do.</summary>

@@ -15,7 +15,7 @@ internal sealed class PluginProcess
     /// <param name="route">Creates the router, which finds the cluster of a persistence ID, for a key prefix.</param>
     public PluginProcess(PersistenceKeys[] keys, Func<PersistenceKeys, JournalRouter> route)
     {
-        Routers = Array.ConvertAll(keys, next => route(next));
+        Routers = Array.ConvertAll(keys, prefix => route(prefix));
         Writer = new(Journal);
         Snapshots = new(Routers[^1], ChunkBytes, _ => Journal);
     }
@@ -24,9 +24,9 @@ internal sealed class PluginProcess
 
     public JournalRouter Journal => Routers[0];
 
-    public SlicedWriter Writer { get; }
+    public MultiClusterWriter Writer { get; }
 
-    public SlicedSnapshots Snapshots { get; }
+    public MultiClusterSnapshots Snapshots { get; }
 
     public Task<ErasedId> EraseAsync(string id, CancellationToken cancellationToken) =>
         new IdEraser(Journal, id) { Snapshots = Routers.ElementAtOrDefault(1) }.EraseAsync(waitsForFiles: false, cancellationToken);
