@@ -105,7 +105,7 @@ internal sealed class JournalConnection : IDisposable
         var (found, _) = await store.RangeAsync(both, CancellationToken.None);
         if (found.Kvs is not [var stored, var entry] || stored.Key != keys.Share) return (JournalMap.FirstClusterName, null, false);
         var map = JournalMap.Decode(entry.Key.Span, entry.Value.Span);
-        var assignment = JournalShare.Decode(stored.Key.Span, stored.Value.Span);
+        var assignment = SliceAssignment.Decode(stored.Key.Span, stored.Value.Span);
         var number = map.Find(assignment.Id);
 
         // A cluster that is still being added is not in the map yet. "(new)" is not a valid name, so it cannot collide.

@@ -37,7 +37,7 @@ internal interface IJournalStep
 /// <summary>
 /// The request of <see cref="CommandKind.ChangeJournal"/>, which applies one idempotent step to the metadata of an Akka.Persistence
 /// journal: a persistence ID's metadata (<see cref="IdRecord"/>), the cluster's assignment in a sharded journal
-/// (<see cref="JournalShare"/>) or a projection's position (<c>ProjectionSlot</c>). A transaction is not used, because it would
+/// (<see cref="SliceAssignment"/>) or a projection's position (<c>ProjectionSlot</c>). A transaction is not used, because it would
 /// conflict with concurrent appends, and a full store would reject it.
 /// </summary>
 /// <param name="Keys">The journal.</param>

@@ -35,7 +35,7 @@ internal sealed class JournalMap
     public const int MaxClusters = 64;
     public const int MaxEndpointsLength = 2048;
 
-    /// <summary>For each slice, the result of <see cref="GetChain"/>.</summary>
+    /// <summary>For each slice, the result of <see cref="GetOwnerHistory"/>.</summary>
     private readonly int[][] _chains = new int[Slices.Count][];
 
     private JournalMap(long version, ImmutableArray<JournalCluster> clusters, ImmutableArray<SliceMove> moves, int sealedMoves)
@@ -86,7 +86,7 @@ internal sealed class JournalMap
     /// <summary>
     /// Returns the cluster that accepts the slice's writes, followed by those that can have earlier events, newest first.
     /// </summary>
-    public IReadOnlyList<int> GetChain(int slice) => _chains[slice];
+    public IReadOnlyList<int> GetOwnerHistory(int slice) => _chains[slice];
 
     public int GetOwner(int slice) => _chains[slice][0];
 

@@ -3,8 +3,8 @@ using ActorQuorum.Core;
 namespace ActorQuorum.JournalFormats;
 
 /// <summary>
-/// How a read of a journal that spans several clusters states which <see cref="JournalShare"/> its sender expects, and how a cluster that
-/// has another share responds.
+/// How a read of a journal that spans several clusters states which <see cref="SliceAssignment"/> its sender expects, and how a cluster
+/// that has another share responds.
 /// </summary>
 internal static class JournalRouting
 {
@@ -16,7 +16,7 @@ internal static class JournalRouting
 
     /// <summary>
     /// A read of journal keys with this revision or a lower one carries a token in its revision field. The token is a hash of the share
-    /// that the sender expects this cluster to have (<see cref="JournalShare.Token"/>).
+    /// that the sender expects this cluster to have (<see cref="SliceAssignment.Token"/>).
     /// </summary>
     public const long HighestToken = -(1L << 62);
 

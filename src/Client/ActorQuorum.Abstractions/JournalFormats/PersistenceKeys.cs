@@ -62,7 +62,7 @@ internal sealed class PersistenceKeys
     public ByteString LastWrite { get; }
 
     /// <summary>
-    /// The key of the <see cref="JournalShare"/>, which lists the persistence IDs that this cluster owns in a sharded journal. It sorts
+    /// The key of the <see cref="SliceAssignment"/>, which lists the persistence IDs that this cluster owns in a sharded journal. It sorts
     /// after <see cref="LastWrite"/>, and does not exist in a journal on a single cluster.
     /// </summary>
     public ByteString Share => field ??= Key(ShareLetter);

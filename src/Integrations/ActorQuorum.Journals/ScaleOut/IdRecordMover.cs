@@ -124,7 +124,7 @@ internal sealed class IdRecordMover(JournalRouter router)
             if (assignment.Version != topology.Version) throw new StaleRouteException();
             var slices = topology.Map!.GetSlicesOf(clusterIndex).Where(slice => !assignment.IsSettled(slice)).ToHashSet();
             if (slices.Count == 0 && assignment.Settled is not null) return true;
-            var formerOwners = slices.SelectMany(slice => topology.Map.GetChain(slice).Skip(1)).Distinct().Order().ToList();
+            var formerOwners = slices.SelectMany(slice => topology.Map.GetOwnerHistory(slice).Skip(1)).Distinct().Order().ToList();
             foreach (var former in formerOwners)
             {
                 await foreach (var ids in ListIdsAsync(topology, topology.Clusters[former], slices, cancellationToken).AnyContext())

@@ -45,7 +45,7 @@ internal static class JournalStatusPoll
     public static List<JournalClusterStatus> Describe(JournalTopology topology, QuorumException?[]? failures = null)
     {
         // For each slice, the index of its current owner, and then those of its former owners. Without a map, cluster 0 owns all slices.
-        var ownersBySlice = Enumerable.Range(0, Slices.Count).Select(slice => topology.Map?.GetChain(slice) ?? [0]).ToList();
+        var ownersBySlice = Enumerable.Range(0, Slices.Count).Select(slice => topology.Map?.GetOwnerHistory(slice) ?? [0]).ToList();
 
         // The first SealedMoves reassignments of slices have taken effect, and the rest are only planned.
         var planned = topology.Map?.Moves.Skip(topology.Map.SealedMoves).ToList() ?? [];

@@ -18,7 +18,7 @@ internal static class ClusterErrors
             cluster, $"belongs to another journal with the key prefix '{cluster.Keys.Prefix}'. Check its endpoints. "
             + "After `aq journal restore`, restart this application");
 
-    public static QuorumException Swapped(JournalClusterClient cluster, JournalMap map, JournalShare found)
+    public static QuorumException Swapped(JournalClusterClient cluster, JournalMap map, SliceAssignment found)
     {
         var index = map.Find(found.Id);
         var actual = index >= 0 ? $"cluster '{map.Clusters[index].Name}'" : "a cluster that was never added";

@@ -20,7 +20,7 @@ internal sealed class ConfirmedReads
     private readonly JournalClusterClient _cluster;
     private readonly QuorumStore _store;
 
-    private ConfirmedReads(JournalRouter router, JournalClusterClient cluster, QuorumStore store, JournalShare? assignment)
+    private ConfirmedReads(JournalRouter router, JournalClusterClient cluster, QuorumStore store, SliceAssignment? assignment)
     {
         _router = router;
         _cluster = cluster;
@@ -33,7 +33,7 @@ internal sealed class ConfirmedReads
     /// The assignment that all reads are checked against. Null for a journal on a single cluster, which rejects these reads by itself once
     /// it has become part of several.
     /// </summary>
-    public JournalShare? Assignment { get; }
+    public SliceAssignment? Assignment { get; }
 
     /// <summary>The reader, which throws <see cref="StaleRouteException"/> if the assignment has changed.</summary>
     public StoreReader Reader { get; }
@@ -57,7 +57,7 @@ internal sealed class ConfirmedReads
     public async Task<IdRecord> ReadRecordAsync(KeyName id, CancellationToken cancellationToken) =>
         IdRecord.Decode((await Reader.GetAsync(_cluster.Keys.Head(id), cancellationToken).AnyContext()).Entry);
 
-    private static async Task<JournalShare?> ReadAssignmentAsync(
+    private static async Task<SliceAssignment?> ReadAssignmentAsync(
         JournalRouter router, JournalClusterClient cluster, QuorumStore store, CancellationToken cancellationToken)
     {
         var found = await cluster.ReadAssignmentAsync(cancellationToken, store).AnyContext();

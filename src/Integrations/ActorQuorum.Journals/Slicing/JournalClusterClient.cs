@@ -12,7 +12,7 @@ namespace ActorQuorum.Journals.Slicing;
 /// It offers the cluster's store at three priorities, and reads and updates two keys that a cluster of a sharded journal stores:
 /// <list type="bullet">
 /// <item>The map assigns slices (hash partitions of the persistence IDs) to clusters. Every cluster has a copy.</item>
-/// <item>The slice assignment (<see cref="JournalShare"/>) holds this cluster's own identity, its slices and its map version.</item>
+/// <item>The slice assignment (<see cref="SliceAssignment"/>) holds this cluster's own identity, its slices and its map version.</item>
 /// </list>
 /// </remarks>
 internal sealed class JournalClusterClient
@@ -75,7 +75,7 @@ internal sealed class JournalClusterClient
     public QuorumStore UnqueuedStore { get; }
 
     /// <summary>The assignment that the router has last verified, or null.</summary>
-    public JournalShare? VerifiedAssignment { get; set; }
+    public SliceAssignment? VerifiedAssignment { get; set; }
 
     /// <summary>Reads from <see cref="Store"/>.</summary>
     public StoreReader Reader => field ??= new(Store);
@@ -94,8 +94,8 @@ internal sealed class JournalClusterClient
         await UnqueuedStore.RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext();
 
     /// <summary>Returns the assignment in a response, or null if the cluster has none.</summary>
-    public JournalShare? FindAssignment(RangeResponse found) => found.Kvs.FirstOrDefault(entry => entry.Key == Keys.Share) is { } stored
-        ? JournalShare.Decode(stored.Key.Span, stored.Value.Span)
+    public SliceAssignment? FindAssignment(RangeResponse found) => found.Kvs.FirstOrDefault(entry => entry.Key == Keys.Share) is { } stored
+        ? SliceAssignment.Decode(stored.Key.Span, stored.Value.Span)
         : null;
 
     public async Task<JournalMap?> ReadMapAsync(CancellationToken cancellationToken) =>

@@ -105,14 +105,14 @@ internal sealed class JournalRouter
     /// <summary>
     /// Reads a cluster's assignment, and adopts the cluster's map if that is newer. Throws if the cluster must not be used.
     /// </summary>
-    public async Task<JournalShare?> VerifyAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
+    public async Task<SliceAssignment?> VerifyAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
         var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
         return await VerifyAsync(cluster, found, cancellationToken).AnyContext();
     }
 
     /// <summary>Verifies a cluster like the other overload, using a response that already includes the assignment.</summary>
-    public async Task<JournalShare?> VerifyAsync(JournalClusterClient cluster, RangeResponse found, CancellationToken cancellationToken)
+    public async Task<SliceAssignment?> VerifyAsync(JournalClusterClient cluster, RangeResponse found, CancellationToken cancellationToken)
     {
         try
         {
@@ -149,7 +149,7 @@ internal sealed class JournalRouter
     /// <summary>
     /// Like <see cref="VerifyAsync(JournalClusterClient, CancellationToken)"/>, but does not reject a restored or empty cluster.
     /// </summary>
-    public async Task<JournalShare?> RefreshMapAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
+    public async Task<SliceAssignment?> RefreshMapAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
         var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
         return await RefreshMapAsync(cluster, cluster.FindAssignment(found), adoptsMap: true, cancellationToken).AnyContext();
@@ -208,7 +208,7 @@ internal sealed class JournalRouter
         return previous?.MarkOutdatedAsync() ?? Task.CompletedTask;
     }
 
-    private Task<JournalShare?> OnMisroutedAsync(JournalClusterClient cluster) => VerifyAsync(cluster, CancellationToken.None);
+    private Task<SliceAssignment?> OnMisroutedAsync(JournalClusterClient cluster) => VerifyAsync(cluster, CancellationToken.None);
 
     /// <summary>
     /// Creates the topology of a journal on a single cluster: no map, and one client whose cluster has no ID (zero) and no recorded
@@ -233,8 +233,8 @@ internal sealed class JournalRouter
         });
     }
 
-    private async Task<JournalShare?> RefreshMapAsync(
-        JournalClusterClient cluster, JournalShare? assignment, bool adoptsMap, CancellationToken cancellationToken)
+    private async Task<SliceAssignment?> RefreshMapAsync(
+        JournalClusterClient cluster, SliceAssignment? assignment, bool adoptsMap, CancellationToken cancellationToken)
     {
         if (assignment is null) return null;
         var known = _topology!.Map;

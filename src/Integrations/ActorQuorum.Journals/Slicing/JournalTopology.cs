@@ -28,13 +28,14 @@ internal sealed class JournalTopology(JournalMap? map, ImmutableArray<JournalClu
 
     public JournalClusterClient GetOwner(KeyName id) => clusters[map?.GetOwner(Slices.Of(id)) ?? 0];
 
-    /// <inheritdoc cref="JournalMap.GetChain"/>
+    /// <inheritdoc cref="JournalMap.GetOwnerHistory"/>
     public IReadOnlyList<JournalClusterClient> GetOwnerHistory(KeyName id) =>
-        map is null ? clusters : [.. map.GetChain(Slices.Of(id)).Select(clusterIndex => clusters[clusterIndex])];
+        map is null ? clusters : [.. map.GetOwnerHistory(Slices.Of(id)).Select(clusterIndex => clusters[clusterIndex])];
 
     /// <summary>Returns the numbers of the clusters that can have events of <paramref name="slices"/>.</summary>
     public List<int> FindClusterIndexes(SliceRange slices) =>
-        map is null ? [0] : [.. Enumerable.Range(slices.First, slices.Last - slices.First + 1).SelectMany(map.GetChain).Distinct().Order()];
+        map is null ? [0]
+        : [.. Enumerable.Range(slices.First, slices.Last - slices.First + 1).SelectMany(map.GetOwnerHistory).Distinct().Order()];
 
     public Task MarkOutdatedAsync() => _outdated.SignalAsync();
 }

@@ -41,7 +41,7 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalClusterClien
     private Task _polling = Task.CompletedTask;
 
     /// <summary>Whether the cluster that returned <paramref name="assignment"/>  has been replaced.</summary>
-    public async Task<bool> IsReplacedAsync(JournalShare? assignment, CancellationToken cancellationToken)
+    public async Task<bool> IsReplacedAsync(SliceAssignment? assignment, CancellationToken cancellationToken)
     {
         var version = router.Topology!.Version;
         if (assignment is null || version - assignment.Version < MinMissedVersions) return false;

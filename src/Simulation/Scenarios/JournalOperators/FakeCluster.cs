@@ -45,7 +45,7 @@ internal sealed class FakeCluster
     public ReadOnlyMemory<byte>[] SaveBackup() => [.. _log];
 
     /// <summary>Returns the record of which slices are assigned to this cluster, or null if it has none.</summary>
-    public JournalShare? FindAssignment(PersistenceKeys keys) => _store.View.Keys.FindShare(keys.Share.Span);
+    public SliceAssignment? FindAssignment(PersistenceKeys keys) => _store.View.Keys.FindAssignment(keys.Share.Span);
 
     /// <summary>Returns the serial number of each stored event, with the revision at which it was stored.</summary>
     public IEnumerable<(int Serial, long Revision)> ListEvents(PersistenceKeys keys)

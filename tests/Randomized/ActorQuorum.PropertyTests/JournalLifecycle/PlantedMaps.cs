@@ -18,7 +18,7 @@ internal static class PlantedMaps
     public static void Plant(this FakeJournalCluster cluster, string name, JournalMap map, bool isRestored = false)
     {
         var raftId = (long)cluster.ClusterId + (isRestored ? 100 : 0);
-        cluster.Put(Keys.Share, JournalShare.Create(map, map.Clusters[map.Find(name)].Id, raftId).Encode());
+        cluster.Put(Keys.Share, SliceAssignment.Create(map, map.Clusters[map.Find(name)].Id, raftId).Encode());
         cluster.Put(Keys.Map, map.Encode());
     }
 }

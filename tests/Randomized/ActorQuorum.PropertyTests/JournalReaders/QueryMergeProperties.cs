@@ -39,7 +39,7 @@ internal static class QueryMergeProperties
     private static async Task<JournalPosition> ReadAsync(Random random, JournalTopology topology, JournalPosition start, bool mayWait)
     {
         var chains = Enumerable.Range(0, SliceRange.Count).Where(start.Slices.Contains)
-            .Select(slice => topology.Map!.GetChain(slice).ToList())
+            .Select(slice => topology.Map!.GetOwnerHistory(slice).ToList())
             .DistinctBy(chain => string.Join(' ', chain)).ToList();
         var clusters = chains.SelectMany(chain => chain).ToHashSet();
         List<int> finished = [];

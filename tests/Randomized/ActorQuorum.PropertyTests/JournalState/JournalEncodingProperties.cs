@@ -156,7 +156,7 @@ internal sealed class JournalEncodingProperties(Random random)
                 }
             }
 
-            foreach (var (slice, chain) in chains.Index()) Check.Equal<IEnumerable<int>>(chain, map.GetChain(slice), slice);
+            foreach (var (slice, chain) in chains.Index()) Check.Equal<IEnumerable<int>>(chain, map.GetOwnerHistory(slice), slice);
             var shares = active.ConvertAll(cluster => map.GetSlicesOf(cluster).Count());
             (shares.Sum(), shares.Max() - shares.Min() <= 1).ShouldBe((Slices.Count, true));
         }

@@ -121,7 +121,7 @@ internal sealed class JournalLog
     {
         var eras = Enumerable.Range(1, 255 + _random.Next(3)).Select(number => new OffsetEra(1024 + number, number, number, false));
         var last = _random.Pick(-1, Epoch.GetOffsetBefore(int.MaxValue - _random.Next(5)));
-        var share = new JournalShare(1, 1, _steps.RaftId, 1, new byte[_random.Pick(1, 128)], new byte[_random.Pick(1, 128)]);
+        var share = new SliceAssignment(1, 1, _steps.RaftId, 1, new byte[_random.Pick(1, 128)], new byte[_random.Pick(1, 128)]);
         return _random.Next(8) switch
         {
             0 => BareJournal.Put(Keys.Eras, new IssuedOffsets(_steps.RaftId, [.. eras]).EncodeEras()),
@@ -146,7 +146,7 @@ internal sealed class JournalLog
     private ReadOnlyMemory<byte> PickRead()
     {
         var key = PickKey();
-        var token = _journal.Read(Keys.Share, stored => JournalShare.Decode(default, stored.Value.Span))?.Token
+        var token = _journal.Read(Keys.Share, stored => SliceAssignment.Decode(default, stored.Value.Span))?.Token
             ?? JournalRouting.ToToken(1);
         var end = _random.Pick<byte[]>([], [.. key, 0], [.. key, 1], [.. key, 0, 0]);
         var revision = _random.Pick(0, 0, 0, -1, token, token - 1);

@@ -20,7 +20,7 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
     /// <summary>The Raft cluster. A restore changes it.</summary>
     public long RaftId { get; set; } = 1;
 
-    private JournalShare? Share => journal.Read(BareJournal.Keys.Share, stored => JournalShare.Decode(default, stored.Value.Span));
+    private SliceAssignment? Share => journal.Read(BareJournal.Keys.Share, stored => SliceAssignment.Decode(default, stored.Value.Span));
 
     /// <summary>Returns all versions of a map that grows to three clusters.</summary>
     public static List<JournalMap> CreateMaps()

@@ -29,7 +29,7 @@ internal static class JournalChangeApplier
     /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
     public static WriteOutcome Apply(this JournalChange change, IKeyIndex index, long revision, int level, long? skippedTo)
     {
-        var context = new JournalChangeContext(index, change.Keys, revision, index.FindShare(change.Keys.Share.Span), change.RaftId)
+        var context = new JournalChangeContext(index, change.Keys, revision, index.FindAssignment(change.Keys.Share.Span), change.RaftId)
         {
             HasProjections = level >= FeatureLevel.Projections, RecordsDroppedEvents = level >= FeatureLevel.JournalLosses,
             SkippedTo = skippedTo, AvailableBytes = change.AvailableBytes,

@@ -10,7 +10,7 @@ namespace ActorQuorum.StateMachine.Journal;
 /// The context in which an <see cref="IJournalStep"/> is applied: it gives the step access to one journal's keys at the new revision, and
 /// tracks whether the step wrote anything.
 /// </summary>
-internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys, long revision, JournalShare? share, long raftId)
+internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys, long revision, SliceAssignment? share, long raftId)
 {
     public IKeyIndex Index => index;
 
@@ -19,7 +19,7 @@ internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys
     public long Revision => revision;
 
     /// <summary>The slices (groups of persistence IDs) assigned to this cluster, or null for a journal on one cluster.</summary>
-    public JournalShare? Share => share;
+    public SliceAssignment? Share => share;
 
     /// <summary>The current Raft cluster ID.</summary>
     public long RaftId => raftId;

@@ -81,7 +81,7 @@ internal static class JournalCommands
     private static WriteOutcome? Append(IKeyIndex index, ReadOnlyMemory<byte> request, long revision, int level, long? skippedTo)
     {
         if (AppendBatch.Read(request) is not { } batch) return null;
-        var share = level >= FeatureLevel.JournalClusters ? index.FindShare(batch.Keys.Share.Span) : null;
+        var share = level >= FeatureLevel.JournalClusters ? index.FindAssignment(batch.Keys.Share.Span) : null;
         return new AppendApplier(index, batch, revision, share, hasIdRecords: level >= FeatureLevel.IdRecords, skippedTo).Apply();
     }
 

@@ -2,7 +2,7 @@ using ActorQuorum.JournalFormats;
 
 namespace ActorQuorum.StateMachine.Journal;
 
-/// <summary>Applies the journal steps that change a cluster's <see cref="JournalShare"/>.</summary>
+/// <summary>Applies the journal steps that change a cluster's <see cref="SliceAssignment"/>.</summary>
 internal static class ShareSteps
 {
     public static ChangeResult Apply(SettleSlicesStep step, JournalChangeContext context)
@@ -20,7 +20,7 @@ internal static class ShareSteps
         if (context.Share is not { } share) return ChangeResult.Outdated;
         if (share.Id == step.Id && !context.IsRestored) return ChangeResult.Done;
         if (share.Id != step.FormerId || !context.IsRestored || share.Version != step.Map.Version) return ChangeResult.Outdated;
-        var detached = JournalShare.Create(step.Map, step.Id, context.RaftId) with { Settled = share.Settled };
+        var detached = SliceAssignment.Create(step.Map, step.Id, context.RaftId) with { Settled = share.Settled };
         context.Put(context.Keys.Share, detached.Encode());
         context.Put(context.Keys.Map, step.Map.Encode());
         return ChangeResult.Done;

@@ -31,7 +31,7 @@ namespace ActorQuorum.StateMachine.Journal;
 /// <param name="hasIdRecords">Whether the feature level allows a head key to hold a whole <see cref="IdRecord"/>.</param>
 /// <param name="skippedTo">See <see cref="IssueContext.SkippedTo"/>.</param>
 internal sealed class AppendApplier(
-    IKeyIndex index, AppendBatch batch, long revision, JournalShare? share, bool hasIdRecords, long? skippedTo)
+    IKeyIndex index, AppendBatch batch, long revision, SliceAssignment? share, bool hasIdRecords, long? skippedTo)
 {
     // The letters that name the kinds of journal keys appear below as 'e' (event record), 'h' (head) and 'n' (list of persistence IDs).
     private readonly PersistenceKeys _keys = batch.Keys;

@@ -8,7 +8,7 @@ namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>Rejects misrouted reads and transactions when an Akka.Persistence journal spans several clusters.</summary>
 /// <remarks>
-/// Each cluster stores its share (<see cref="JournalShare"/>): the groups of persistence IDs that it owns. A plugin that does not know the
+/// Each cluster stores its <see cref="SliceAssignment"/>: the groups of persistence IDs that it owns. A plugin that does not know the
 /// current shard map (<see cref="JournalMap"/>) could query the wrong cluster and mistake a moved persistence ID for a new one. The rules
 /// recognize the plugins' requests by their shape and by the letter after the journal's key prefix, which names the kind of key, so that
 /// tools can still copy all keys. Each check returns null if the request may proceed.
@@ -21,8 +21,8 @@ internal static class JournalRoutingGuard
 
     /// <summary>Returns null for a journal on one cluster.</summary>
     /// <exception cref="InvalidDataException">The value is corrupt.</exception>
-    public static JournalShare? FindShare(this IKeyReader index, ReadOnlySpan<byte> key) =>
-        index.TryFind(key, out var found) ? JournalShare.Decode(key, found.Newest.Value.Span) : null;
+    public static SliceAssignment? FindAssignment(this IKeyReader index, ReadOnlySpan<byte> key) =>
+        index.TryFind(key, out var found) ? SliceAssignment.Decode(key, found.Newest.Value.Span) : null;
 
     /// <summary>
     /// Rejects a read whose token does not match this cluster's share. In a sharded journal, it also rejects the reads with which a plugin
@@ -65,7 +65,7 @@ internal static class JournalRoutingGuard
     {
         try
         {
-            return index.FindShare(GetShareKey(key, FindKindLetter(key)))?.Token == token;
+            return index.FindAssignment(GetShareKey(key, FindKindLetter(key)))?.Token == token;
         }
         catch (InvalidDataException)
         {
@@ -81,7 +81,7 @@ internal static class JournalRoutingGuard
         if (letter is not ('w' or 's' or 'u')) return true;
         try
         {
-            if (index.FindShare(GetShareKey(key, letterAt)) is not { } share) return true;
+            if (index.FindAssignment(GetShareKey(key, letterAt)) is not { } share) return true;
 
             // The rest of the key is the persistence ID, followed by a sequence number in a snapshot key. A transaction that stores events
             // ('w') is never permitted, because plugins that know the map store events with the append command instead.

@@ -12,18 +12,18 @@ internal static class MapChangeApplier
     /// <param name="index">The key index.</param>
     /// <param name="revision">The new revision.</param>
     /// <param name="keepsSettled">
-    /// Whether the feature level supports <see cref="JournalShare.Settled"/> (the slices whose metadata has been copied here from their
+    /// Whether the feature level supports <see cref="SliceAssignment.Settled"/> (the slices whose metadata has been copied here from their
     /// former owners), which the new share must then keep.
     /// </param>
     /// <exception cref="InvalidDataException">The stored share is corrupt.</exception>
     public static WriteOutcome Apply(this MapChange change, IKeyIndex index, long revision, bool keepsSettled)
     {
-        var share = index.FindShare(change.Keys.Share.Span);
+        var share = index.FindAssignment(change.Keys.Share.Span);
         var hasData = index.Count(change.Keys.Data) > 0;
         var (map, raftId) = share is null ? ApplyToNewCluster(change, hasData) : ApplyToExistingShare(change, share, hasData);
         if (map is null) return new(null);
         var settled = keepsSettled ? share?.Settled : null;
-        index.Put(change.Keys.Share.Span, (JournalShare.Create(map, change.Id, raftId) with { Settled = settled }).Encode(), revision);
+        index.Put(change.Keys.Share.Span, (SliceAssignment.Create(map, change.Id, raftId) with { Settled = settled }).Encode(), revision);
         index.Put(change.Keys.Map.Span, map.Encode(), revision);
         return new(null, HasChanged: true);
     }
@@ -43,7 +43,7 @@ internal static class MapChangeApplier
     /// Like <see cref="ApplyToNewCluster"/>, for a cluster that has already joined. A stored Raft cluster ID that differs from
     /// <see cref="MapChange.RaftId"/> means that the cluster was restored.
     /// </summary>
-    private static (JournalMap? Map, long RaftId) ApplyToExistingShare(MapChange change, JournalShare share, bool hasData)
+    private static (JournalMap? Map, long RaftId) ApplyToExistingShare(MapChange change, SliceAssignment share, bool hasData)
     {
         if (share.JournalId != change.Map.JournalId || share.Id != change.Id || change.Map.Version < share.Version) return default;
         return change.Step switch

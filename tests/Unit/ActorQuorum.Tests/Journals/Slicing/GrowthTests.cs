@@ -135,7 +135,7 @@ public sealed class GrowthTests
         await _fixture.AddAsync("b");
         var map = await _fixture.AddAsync("c");
 
-        Enumerable.Range(0, Slices.Count).ShouldAllBe(slice => map.GetChain(slice).Count == 1);
+        Enumerable.Range(0, Slices.Count).ShouldAllBe(slice => map.GetOwnerHistory(slice).Count == 1);
     }
 
     [Fact]

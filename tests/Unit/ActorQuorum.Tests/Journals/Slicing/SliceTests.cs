@@ -34,7 +34,7 @@ public sealed class SliceTests(ITestOutputHelper output)
             owners.Where((owner, slice) => owner != before.GetOwner(slice)).ShouldAllBe(owner => owner == added);
         }
 
-        Enumerable.Range(0, Slices.Count).Max(slice => map.GetChain(slice).Count).ShouldBeLessThanOrEqualTo(7);
+        Enumerable.Range(0, Slices.Count).Max(slice => map.GetOwnerHistory(slice).Count).ShouldBeLessThanOrEqualTo(7);
         JournalMap.Decode([], map.Encode()).Encode().ShouldBe(map.Encode());
     }
 

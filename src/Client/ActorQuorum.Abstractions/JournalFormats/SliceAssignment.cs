@@ -4,18 +4,18 @@ using ActorQuorum.Commands;
 namespace ActorQuorum.JournalFormats;
 
 /// <summary>
-/// A cluster's share of a journal that spans several clusters: the slices (groups of persistence IDs) that the <see cref="JournalMap"/>
-/// assigns to it. It is stored separately from the map and kept short, because every append reads it.
+/// The slices (groups of persistence IDs) that the <see cref="JournalMap"/> of a journal on several clusters assigns to one of
+/// them. It is stored separately from the map and kept short, because every append reads it.
 /// </summary>
 /// <param name="JournalId">The <see cref="JournalMap.JournalId"/>.</param>
 /// <param name="Id">This cluster's <see cref="JournalCluster.Id"/>.</param>
 /// <param name="RaftId">
-/// The ID of the Raft cluster that may serve this share. A restore changes a cluster's ID, which is how it is detected.
+/// The ID of the Raft cluster that may serve these slices. A restore changes a cluster's ID, which is how it is detected.
 /// </param>
 /// <param name="Version">The version of the map that is stored next to this value.</param>
 /// <param name="Owned">A bitmap of the slices for which this cluster accepts writes.</param>
 /// <param name="Inherited">A bitmap of the owned slices that can have earlier events in other clusters.</param>
-internal sealed record JournalShare(long JournalId, long Id, long RaftId, long Version, byte[] Owned, byte[] Inherited)
+internal sealed record SliceAssignment(long JournalId, long Id, long RaftId, long Version, byte[] Owned, byte[] Inherited)
 {
     private const int BitmapBytes = Slices.Count / 8;
 
@@ -31,23 +31,23 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
     /// </summary>
     public long Token => JournalRouting.ToToken(Id, RaftId, Version, Settled?.Sum(bits => BitOperations.PopCount(bits)) ?? -1);
 
-    public static JournalShare Create(JournalMap map, long id, long raftId)
+    public static SliceAssignment Create(JournalMap map, long id, long raftId)
     {
-        var share = new JournalShare(map.JournalId, id, raftId, map.Version, new byte[BitmapBytes], new byte[BitmapBytes]);
+        var share = new SliceAssignment(map.JournalId, id, raftId, map.Version, new byte[BitmapBytes], new byte[BitmapBytes]);
         foreach (var slice in map.GetSlicesOf(map.Find(id)))
         {
             Add(share.Owned, slice);
-            if (map.GetChain(slice).Count > 1) Add(share.Inherited, slice);
+            if (map.GetOwnerHistory(slice).Count > 1) Add(share.Inherited, slice);
         }
 
         return share;
     }
 
     /// <exception cref="InvalidDataException">The value is corrupt.</exception>
-    public static JournalShare Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    public static SliceAssignment Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var reader = new PackedReader(key, value);
-        var share = new JournalShare(
+        var share = new SliceAssignment(
             JournalId: reader.FixedNumber(), Id: reader.FixedNumber(), RaftId: reader.FixedNumber(), Version: reader.Number(),
             Owned: reader.Bytes().ToArray(), Inherited: reader.Bytes().ToArray());
 
@@ -67,7 +67,7 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
     public bool IsSettled(int slice) => Settled is not null && Contains(Settled, slice);
 
     /// <summary>Returns the share with all owned slices marked as settled.</summary>
-    public JournalShare Settle() => this with { Settled = [.. Owned.Select((bits, i) => (byte)(bits | (Settled?[i] ?? 0)))] };
+    public SliceAssignment Settle() => this with { Settled = [.. Owned.Select((bits, i) => (byte)(bits | (Settled?[i] ?? 0)))] };
 
     public byte[] Encode()
     {
