@@ -26,7 +26,7 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
         Console.WriteLine(
             $"with operator mistakes: {_operatorCounts.Sum(run => (long)run.Recoveries)} recoveries, "
             + $"{_operatorCounts.Sum(run => run.Erasures)} erased IDs, {_operatorCounts.Sum(run => run.Imports)} imports, "
-            + $"{_operatorCounts.Sum(run => run.Restores)} restored clusters, {_operatorCounts.Sum(run => run.Copies)} copies");
+            + $"{_operatorCounts.Sum(run => run.Restores)} restored clusters, {_operatorCounts.Sum(run => run.JournalCopies)} copies");
         if (Failed is not { } failed) return ExitCode.Ok;
         Console.WriteLine($"seed {failed.Seed} violated a guarantee of the journal: {failed.Reason}");
         Console.WriteLine($"replay: aq simulate --seed {failed.Seed} --runs journal");

@@ -12,7 +12,6 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Deduplication;
 using ActorQuorum.StateMachine.Processors;
 using Akka.Actor;
 

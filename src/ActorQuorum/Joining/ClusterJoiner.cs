@@ -51,7 +51,8 @@ internal static class ClusterJoiner
             stored = rejectsInitialMember && previousJoin is null ? null : StoredIdentity.Find(options);
             if (stored is not null)
             {
-                // An initial member without data joins only a different cluster than the one that it is waiting to bootstrap.
+                // An initial member that never ran is still waiting for the others. If another cluster responds at the join addresses,
+                // the operator now wants the node there. If its own cluster responds, it goes on as an initial member.
                 if (!StoredIdentity.IsUnused(options)) return prepared;
                 response = await ListMembersAsync(options, tls, isFirstJoin: false, cancellationToken).ConfigureAwait(false);
                 if (response.Header.ClusterId == stored.ClusterId) return prepared;
@@ -87,7 +88,8 @@ internal static class ClusterJoiner
     }
 
     /// <summary>
-    /// Fetches the member list. A first join uses a linearizable read, which proves that the cluster is running, and retries.
+    /// Fetches the member list. A first join retries, and uses a linearizable read, which proves that the cluster is running. Otherwise
+    /// the method only asks once which cluster is there.
     /// </summary>
     public static async Task<MemberListResponse> ListMembersAsync(
         NodeOptions options, TlsClient? tls, bool isFirstJoin, CancellationToken cancellationToken)
@@ -103,7 +105,8 @@ internal static class ClusterJoiner
         CallFailedException? firstFailure = null;
         foreach (var client in clients)
         {
-            // A fork is acceptable at any number of addresses, because a node can join only a cluster to which an operator has added it.
+            // Unlike a client, a joiner need not reject a fork (a cluster that was restored from another's backup), because it can join
+            // only a cluster to which an operator has added it.
             using var session = new Session(
                 [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, NodeTlsClientFactory.Names))],
                 home: new() { AcceptsForks = true })

@@ -12,12 +12,12 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        Bug("sealed slice takes an append", new Edit(Appends + "Events/AppendApplier.cs", "!share.Owns(slice)", "slice < 0")),
+        Bug("sealed slice takes an append", new Edit(Appends + "Events/AppendApplier.cs", "!assignment.Owns(slice)", "slice < 0")),
         Bug("new cluster trusts a writer's head",
             new Edit(Appends + "Events/AppendApplier.cs",
                 "record.IsContinuation ? AppendResult.Stored", "slice >= 0 ? AppendResult.Stored")),
         Bug("restored cluster takes an append", new Edit(Appends + "Events/AppendApplier.cs",
-            "share.RaftId != batch.ClusterId", "share.Version < 0")),
+            "assignment.RaftId != batch.ClusterId", "assignment.Version < 0")),
         Bug("seal forgets the cluster's data", new Edit(Appends + "Sharding/MapChangeApplier.cs",
             "leavesData: hasData ||", "leavesData:")),
         Bug("old plugin reads a sealed head",

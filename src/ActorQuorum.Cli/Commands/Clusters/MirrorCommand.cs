@@ -37,7 +37,7 @@ internal static class MirrorCommand
         };
         var continueFrom = new Option<long?>("--continue-from")
         {
-            Description = "Confirm that the source was not restored, when the mirror has stopped at this revision for lack of proof.",
+            Description = "Resume a mirror that has stopped at this revision because it cannot rule out a restore of the source.",
             HelpName = "REVISION",
         };
         var timeout = new DurationOption("--timeout", "How long to retry requests to a cluster", TimeSpan.FromMinutes(1));
@@ -64,8 +64,8 @@ internal static class MirrorCommand
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
-                if (parsed.GetValue(finish)) throw new CommandFailedException("interrupted before the target was "
-                    + "verified. Run the command again.");
+                if (parsed.GetValue(finish))
+                    throw new CommandFailedException("interrupted before the target was verified. Run the command again.");
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -100,6 +100,8 @@ internal static class MirrorCommand
         MirrorSide source, MirrorSide target, MirrorState state, bool shouldFinish, bool isConfirmed, CancellationToken stop)
     {
         if (state.IsNew) state.Source = (await source.ReadHeaderAsync()).ClusterId;
+
+        // Separate clusters can have the same ID, because it is derived from their configured names.
         if (state.Source == state.Target && await target.IsSameClusterAsync(source))
             throw CommandFailedException.Usage("--from and --to are the same cluster.");
         var writer = new TargetWriter(target, state);

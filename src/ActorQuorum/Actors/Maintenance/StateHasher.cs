@@ -2,7 +2,6 @@ using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core;
-using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 

@@ -66,6 +66,7 @@ internal sealed class HandlerThread : IDisposable
 
     public TimeSpan TimeLimit { get; }
 
+    /// <summary>Records the running call in a file, so that a restarted node does not repeat a call that crashed the process.</summary>
     public HandlerCrashMarker CrashMarker { get; }
 
     public ProcessorProblems Problems { get; }
@@ -137,7 +138,7 @@ internal sealed class HandlerThread : IDisposable
             Problems.OnHung(call.Processor, TimeLimit);
             _thread!.Abandon();
             _thread = _host.StartDiskThread(Name);
-            _thread.Run(CrashMarker.End, static () => { }, () => EndJob(hasHung: true));
+            _thread.Run(write: CrashMarker.End, flush: static () => { }, done: () => EndJob(hasHung: true));
         }
     }
 
@@ -166,8 +167,10 @@ internal sealed class HandlerThread : IDisposable
     private void Start(IHandlerJob job)
     {
         var isComplete = false;
+
+        // A disk thread serves as the dedicated thread, because the simulator runs it in virtual time. A job has nothing to flush.
         _thread ??= _host.StartDiskThread(Name);
-        _thread.Run(() => isComplete = TryRun(job), static () => { }, () =>
+        _thread.Run(write: () => isComplete = TryRun(job), flush: static () => { }, done: () =>
         {
             if (isComplete) EndJob(hasHung: false);
         });

@@ -6,7 +6,6 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Deduplication;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Views;

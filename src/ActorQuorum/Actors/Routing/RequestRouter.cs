@@ -11,7 +11,6 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Deduplication;
 
 namespace ActorQuorum.Actors.Routing;
 

@@ -5,7 +5,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Views;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,3 @@
-using ActorQuorum.Replicas;
 
 namespace ActorQuorum.BackgroundTasks.Alarms;
 

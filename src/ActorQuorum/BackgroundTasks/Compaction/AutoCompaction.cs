@@ -11,8 +11,8 @@ namespace ActorQuorum.BackgroundTasks.Compaction;
 
 /// <summary>
 /// The background task that compacts the MVCC history when it is old, like etcd's auto-compaction, or when the store nears its quota.
-/// Akka.Persistence journals have a separate, earlier compaction revision. Every node tracks the age of revisions, but only the leader
-/// proposes compactions, and only if there is something to remove, so the log of an idle cluster does not grow.
+/// The keys of Akka.Persistence journals keep a shorter history, with a compaction of their own. Every node tracks the age of revisions,
+/// but only the leader proposes compactions, and only if there is something to remove, so the log of an idle cluster does not grow.
 /// </summary>
 internal sealed class AutoCompaction(
     BackgroundTaskContext context, NodeOptions options, MemberHealth health, Func<RevisionGaps> getGaps,
@@ -26,7 +26,7 @@ internal sealed class AutoCompaction(
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    private readonly CompactionSchedule _schedule = new(options.Compaction, () => getGaps());
+    private readonly CompactionSchedule _schedule = new(options.Compaction, getGaps);
     private readonly SingleFlightProposer _proposer = new(context);
     private TimeSpan _nextCheckAt;
 
@@ -35,16 +35,15 @@ internal sealed class AutoCompaction(
     /// </summary>
     private (long Revision, TimeSpan SeenAt, int Keys) _pendingJournalChange;
 
+    /// <summary>The revision up to which history must be compacted to free space, or zero.</summary>
+    private long RevisionToFreeSpace => IsShortageLocal ? 0 : context.State.RevisionToCompact;
+
     /// <summary>
-    /// The revision up to which history must be compacted to free space, or zero. It is also zero if other applications' files have filled
-    /// this node's disk and another voter has space. The leader is then about to transfer its leadership, and should not discard the whole
-    /// cluster's history for a local problem.
+    /// Whether other applications' files have filled this node's disk while another voter has space. The leader is then about to transfer
+    /// its leadership, and should not discard the whole cluster's history.
     /// </summary>
-    private long RevisionToFreeSpace =>
-        diskSpace is { HasForeignFiles: true, IsNearReserve: true } && context.Replica.Voters
-            .Any(health.IsPeerWithFreeSpace)
-            ? 0
-            : context.State.RevisionToCompact;
+    private bool IsShortageLocal =>
+        diskSpace is { HasForeignFiles: true, IsNearReserve: true } && context.Replica.Voters.Any(health.IsPeerWithFreeSpace);
 
     public void Tick()
     {
@@ -63,8 +62,9 @@ internal sealed class AutoCompaction(
 
     /// <summary>
     /// Frees the keys of a large delete that happened exactly at the compacted revision. A compaction at revision R keeps the changes of R
-    /// itself, because a watch can still start there. If R is the newest revision, no client can compact further, so this method proposes a
-    /// special command. It does so only if puts are rejected, or if the delete's tombstones do not fit on the disk.
+    /// itself, because a watch can still start there. If R is the newest revision, no client can compact further, so this method proposes
+    /// <see cref="CommandKind.CompactPast"/>, which removes R too. It does so only if puts are rejected, or if the delete's tombstones do
+    /// not fit on the disk.
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {

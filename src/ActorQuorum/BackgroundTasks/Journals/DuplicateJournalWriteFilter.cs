@@ -3,7 +3,6 @@ using ActorQuorum.JournalFormats;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Deduplication;
 
 namespace ActorQuorum.BackgroundTasks.Journals;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.BackgroundTasks.Members;

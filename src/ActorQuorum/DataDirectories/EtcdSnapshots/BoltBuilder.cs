@@ -81,48 +81,53 @@ internal sealed class BoltBuilder(Stream output)
         List<List<BoltEntry>> levels = [[]];
         foreach (var entry in sorted) Add(0, entry);
         for (var level = 0; level < levels.Count - 1; level++) Flush(level, levels[level].Count);
-        return WritePage(levels[^1], levels.Count == 1 ? entryFlags : null);
+        return WriteAt(levels.Count - 1, levels[^1]);
+
+        byte[] WriteAt(int level, List<BoltEntry> entries) => WritePage(entries, isLeaf: level == 0, entryFlags);
 
         void Add(int level, BoltEntry entry)
         {
             if (level == levels.Count) levels.Add([]);
             levels[level].Add(entry);
 
-            // Hold back MinEntries entries, so that the last page of the level is never too small.
+            // A page is written only once the two entries that follow it are known, so that the level's last page is never too small.
             var count = levels[level].Count - MinEntries;
-            if (count >= MinEntries && GetPageContentBytes(levels[level].SkipLast(1)) > PageBytes) Flush(level, count);
+            var wouldNextOverflow = GetPageContentBytes(levels[level].Take(count + 1)) > PageBytes;
+            if (count >= MinEntries && wouldNextOverflow) Flush(level, count);
         }
 
         void Flush(int level, int count)
         {
-            Add(level + 1, new(levels[level][0].Key, WritePage(levels[level][..count], level == 0 ? entryFlags : null)));
+            Add(level + 1, new(levels[level][0].Key, WriteAt(level, levels[level][..count])));
             levels[level].RemoveRange(0, count);
         }
     }
 
-    /// <summary>
-    /// Writes a leaf page, or a branch page if <paramref name="leafFlags"/> is null, and returns its encoded page number.
-    /// </summary>
+    /// <summary>Writes a leaf page or a branch page, and returns its encoded page number.</summary>
     /// <remarks>
     /// Each entry has a 16-byte element, and the keys and values follow the elements. A leaf's element holds the flags, data offset, key
     /// length and value length. A branch's element holds the data offset, key length and child page number.
     /// </remarks>
-    private byte[] WritePage(List<BoltEntry> entries, int? leafFlags)
+    private byte[] WritePage(List<BoltEntry> entries, bool isLeaf, int entryFlags)
     {
-        var page = CreatePage(
-            _pages, leafFlags is null ? BoltFile.BranchFlag : BoltFile.LeafFlag, entries.Count, GetPageContentBytes(entries));
+        var page = CreatePage(_pages, isLeaf ? BoltFile.LeafFlag : BoltFile.BranchFlag, entries.Count, GetPageContentBytes(entries));
         var (elementOffset, dataOffset) = (BoltFile.PageHeaderBytes, BoltFile.PageHeaderBytes + (entries.Count * BoltFile.ElementBytes));
         foreach (var (key, value) in entries)
         {
-            if (leafFlags is { } flags)
-                WriteNumbers(page.AsSpan(elementOffset), flags, dataOffset - elementOffset, key.Length, value.Length);
-            else WriteNumbers(page.AsSpan(elementOffset), dataOffset - elementOffset, key.Length);
             key.CopyTo(page, dataOffset);
+            if (isLeaf)
+            {
+                WriteNumbers(page.AsSpan(elementOffset), entryFlags, dataOffset - elementOffset, key.Length, value.Length);
+                value.CopyTo(page, dataOffset + key.Length);
+            }
+            else
+            {
+                WriteNumbers(page.AsSpan(elementOffset), dataOffset - elementOffset, key.Length);
+                value.CopyTo(page, elementOffset + sizeof(long));
+            }
 
-            // A branch's value is the child page number, which goes into the second half of the element. A leaf's value follows its key.
-            value.CopyTo(page, leafFlags is null ? elementOffset + sizeof(long) : dataOffset + key.Length);
-            (elementOffset, dataOffset) =
-                (elementOffset + BoltFile.ElementBytes, dataOffset + key.Length + (leafFlags is null ? 0 : value.Length));
+            elementOffset += BoltFile.ElementBytes;
+            dataOffset += isLeaf ? key.Length + value.Length : key.Length;
         }
 
         output.Position = _pages * PageBytes;

@@ -16,7 +16,7 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
 {
     private const int HashBytes = 16;
 
-    /// <summary>Precedes the hash in a key, and thereby marks the end of the prefix. A stored key can lack it.</summary>
+    /// <summary>Marks the end of the prefix in a key. The keys of an older key ring can lack it.</summary>
     private const char HashSeparator = '~';
 
     /// <summary>How long a call waits while the client cannot reach the cluster. This is longer than an election takes.</summary>
@@ -28,6 +28,9 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
     private volatile Task? _abandoned;
 
     public LocalCopy Copy { get; } = new(store, StoreRange.StartingWith(prefix));
+
+    /// <summary>The client's error while no node accepts requests, and null otherwise.</summary>
+    private QuorumException? ClientOutage => store.Leases.Outage;
 
     /// <summary>
     /// Reads from the store, because Data Protection must see a key that it has just added. During an outage, falls back to the local copy.
@@ -62,22 +65,26 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
     /// </summary>
     private T Wait<T>(Func<Task<T>> work)
     {
-        // The local copy's last error reveals an outage, unless the cluster has merely rejected its request.
-        if (Copy.Current.Problem is QuorumException { Error: not (QuorumError.Refused or QuorumError.TooLarge) } outage)
-            throw new QuorumException(outage.Error, outage.Message, outage) { Cause = outage.Cause };
-
-        // Outage is the client's error while no node accepts requests, and null otherwise.
-        if (_abandoned is { IsCompleted: false } && store.Leases.Outage is { } lasting) throw lasting;
+        ThrowIfOutageIsKnown();
 
         // The thread pool avoids a deadlock on the caller's synchronization context.
         var working = Task.Run(work);
-        if (Task.WaitAny([working], s_maxOutageWait) < 0 && store.Leases.Outage is { } cutOff)
+        var isSlow = Task.WaitAny([working], s_maxOutageWait) < 0;
+        if (isSlow && ClientOutage is { } outage)
         {
             _abandoned = working;
-            throw cutOff;
+            throw outage;
         }
 
         return working.GetAwaiter().GetResult();
+    }
+
+    private void ThrowIfOutageIsKnown()
+    {
+        // The local copy's last error reveals an outage, unless the cluster has merely rejected its request.
+        if (Copy.Current.Problem is QuorumException { Error: not (QuorumError.Refused or QuorumError.TooLarge) } error)
+            throw new QuorumException(error.Error, error.Message, error) { Cause = error.Cause };
+        if (_abandoned is { IsCompleted: false } && ClientOutage is { } outage) throw outage;
     }
 
     /// <summary>

@@ -86,6 +86,7 @@ internal sealed class SharedPort(
         {
             while (await AcceptAsync(listener) is { } connection)
             {
+                // An accept can complete on the thread that polls all sockets, which must not wait for the system calls below.
                 await PollingThread.LeaveAsync();
                 Descriptors.AddConnection();
 
@@ -93,9 +94,9 @@ internal sealed class SharedPort(
                 Descriptors.Count();
                 var hasDescriptors = Descriptors.AvailableForClients >= 0 || Connections < ConnectionLimit.MinConnections;
 
-                // Go on if a file descriptor is available, or if closing a silent connection frees one. At the connection limit, do not
-                // close one here, because DispatchAsync will do that.
-                if (hasDescriptors || Connections >= maxConnections || _silent.TryCloseOldest())
+                // Closing a silent connection frees a descriptor. At the connection limit, DispatchAsync closes one anyway.
+                var isAtLimit = Connections >= maxConnections;
+                if (hasDescriptors || isAtLimit || _silent.TryCloseOldest())
                 {
                     _ = DispatchAsync(connection);
                     continue;
@@ -200,6 +201,8 @@ internal sealed class SharedPort(
         }
     }
 
+    private bool Supports(ClientProtocol protocol) => protocol == ClientProtocol.Tls ? tls is not null : tls?.AllowsPlain ?? true;
+
     /// <summary>Detects the protocol of a connection. Returns null if the connection must be closed.</summary>
     private async ValueTask<(ConnectionContext Connection, bool IsHttp2)?> OpenAsync(ConnectionContext connection)
     {
@@ -214,8 +217,7 @@ internal sealed class SharedPort(
                 return null;
             }
 
-            // The port supports the protocol: TLS if it is configured, and plaintext unless TLS is required.
-            if (protocol == ClientProtocol.Tls ? tls is not null : tls is null or { AllowsPlain: true })
+            if (Supports(protocol.Value))
             {
                 return protocol == ClientProtocol.Tls
                     ? await HandshakeAsync(connection, tls!, cancellation.Token)

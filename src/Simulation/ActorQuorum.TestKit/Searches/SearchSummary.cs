@@ -78,8 +78,7 @@ public sealed class SearchSummary
         Seeds++;
         if (coverage.Faults.Count == 0) SeedsWithoutFault++;
         foreach (var kind in coverage.Faults.Select(fault => fault.Effect.GetKind())) _faults[kind] = _faults.GetValueOrDefault(kind) + 1;
-        foreach (var calls in coverage.Sites.Where(calls => calls.Site is { Kind: not (CallKind.Lease or CallKind.Wait) }
-                     or { Kind: CallKind.Lease, IsForApplication: true }))
+        foreach (var calls in coverage.Sites.Where(calls => IsReported(calls.Site)))
             _isHit[calls.Site] = calls.IsHit || _isHit.GetValueOrDefault(calls.Site);
         UnknownOutcomes += coverage.UnknownOutcomes;
         _loggedErrors.UnionWith(coverage.LoggedErrors);
@@ -88,14 +87,17 @@ public sealed class SearchSummary
         if (coverage.RequestTimeout > _requestTimeout) _requestTimeout = coverage.RequestTimeout;
     }
 
+    /// <summary>The report leaves out waits, and the leases that a library takes for itself.</summary>
+    private static bool IsReported(CallSite site) => site.Kind == CallKind.Lease ? site.IsForApplication : site.Kind != CallKind.Wait;
+
+    private bool IsMissed(CallSite site) => !(_isHit[site] || WasHitWithItsCaller(site));
+
     /// <summary>
-    /// Whether no fault hit a call site. After an await, the stack no longer shows a method's caller, so one source line can appear both as
-    /// a site with a caller and as a site without one, for example in a retry loop. The site without a caller counts as hit if a fault hit
-    /// the other.
+    /// After an await, the stack no longer shows a method's caller. One source line, as in a retry loop, can therefore appear as two sites:
+    /// one with a caller and one without. A fault at the first counts for the second too.
     /// </summary>
-    private bool IsMissed(CallSite site) => !_isHit[site]
-        && (site.HasCaller || site.Line is null
-            || !_isHit.Any(other => other is { Value: true, Key.HasCaller: true } && other.Key.Line == site.Line));
+    private bool WasHitWithItsCaller(CallSite site) => site is { HasCaller: false, Line: not null }
+        && _isHit.Any(other => other is { Value: true, Key.HasCaller: true } && other.Key.Line == site.Line);
 
     private IEnumerable<string> ListWarnings()
     {

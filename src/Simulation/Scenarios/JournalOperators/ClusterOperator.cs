@@ -30,9 +30,9 @@ internal sealed class ClusterOperator(OperatorRunContext context)
     private string? _adding;
 
     /// <summary>The number of clusters that were added. Each addition moves some persistence IDs to the new cluster.</summary>
-    public int Moves { get; private set; }
+    public int AddedClusters { get; private set; }
 
-    public int Copies { get; private set; }
+    public int JournalCopies { get; private set; }
 
     private FakeClusterNetwork Network => context.Network;
 
@@ -90,7 +90,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         }
 
         _adding = null;
-        Moves++;
+        AddedClusters++;
     }
 
     private Task SaveBackup()
@@ -132,8 +132,8 @@ internal sealed class ClusterOperator(OperatorRunContext context)
     private async Task CopyAsync()
     {
         if (_adding is not null || _unaccepted.Count > 0) return;
-        var addresses = context.Addresses.Keys.ToDictionary(name => name, name => $"copy-{Copies}-{name}");
-        Copies++;
+        var addresses = context.Addresses.Keys.ToDictionary(name => name, name => $"copy-{JournalCopies}-{name}");
+        JournalCopies++;
         var expectations = Array.ConvertAll(context.Ids, context.Ledger.Expect);
         foreach (var (name, address) in addresses)
             Network.Clusters[address] = Network.Create(Network.Clusters[context.Addresses[name]].SaveBackup(), isCopy: true);

@@ -3,11 +3,9 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
-/// <summary>
-/// Counts of the operations that one <see cref="JournalOperatorRun"/> exercised, for coverage reports. <c>Moves</c> counts the added
-/// clusters, and <c>Copies</c> the copies of the journal that ran next to the original.
-/// </summary>
-internal readonly record struct OperatorCounts(int Events, int Recoveries, int Erasures, int Imports, int Moves, int Restores, int Copies);
+/// <summary>Counts of the operations that one <see cref="JournalOperatorRun"/> exercised, for coverage reports.</summary>
+internal readonly record struct OperatorCounts(
+    int Events, int Recoveries, int Erasures, int Imports, int AddedClusters, int Restores, int JournalCopies);
 
 /// <summary>
 /// A seeded simulation that tests the Akka.Persistence plugins against administrative commands. Persistent actors with snapshots compete
@@ -45,9 +43,8 @@ internal sealed class JournalOperatorRun
     public ulong TraceHash => _context.Clock.TraceHash;
 
     public OperatorCounts Counts => new(
-        _context.Ledger.Events, _context.Ledger.Recoveries, _idOperator.Erasures, _idOperator.Imports, _clusterOperator.Moves,
-        _context.Ledger.Restores,
-        _clusterOperator.Copies);
+        _context.Ledger.Events, _context.Ledger.Recoveries, _idOperator.Erasures, _idOperator.Imports, _clusterOperator.AddedClusters,
+        _context.Ledger.Restores, _clusterOperator.JournalCopies);
 
     /// <exception cref="GuaranteeViolationException">The journal violated a guarantee.</exception>
     public void Execute()
@@ -97,7 +94,8 @@ internal sealed class JournalOperatorRun
             }
             else if (running.State.Length > 0 && _context.Random.Below(4) == 0)
             {
-                await running.SnapshotAsync(_context.Random.Below(3) == 0 ? null : (int)_context.Random.Below(3));
+                var keepsAllEvents = _context.Random.Below(3) == 0;
+                await running.SnapshotAsync(keptEvents: keepsAllEvents ? null : (int)_context.Random.Below(3));
                 _context.Trace($"{name} has saved a snapshot at {running.State.Length}");
             }
             else

@@ -38,20 +38,22 @@ internal sealed class DegradedMinorityRun
     /// The faults for the second phase. File descriptor exhaustion is excluded, because the member then reports an SSTable that it cannot
     /// open as corrupt, which the invariants forbid.
     /// </summary>
-    private static readonly Degradation[] s_diskFaults =
+    private static readonly Degradation[] s_secondFaults =
         [.. Enum.GetValues<Degradation>().Where(kind => kind != Degradation.NoDescriptors)];
 
     private readonly ProgramSet _programs;
     private readonly List<DegradedMember> _degraded = [];
     private readonly ReturnMonitor _returns;
     private readonly List<SimulatedNode> _voters;
-    private bool _isEnding;
+    private bool _shouldClientsStop;
 
     /// <summary>Uses only the seed and the trace of the options.</summary>
     public DegradedMinorityRun(SimulationOptions options)
     {
         var shape = LoadShape.CreateRandom(options.Seed, PressureSettings.Scale) with { AdverseConditions = [] };
         var voters = options.Seed % 4 == 0 ? 5 : 3;
+
+        // Keep the default election timing, to which MaxOutage refers.
         Cluster = new(voters, options.Seed, node => PressureSettings.Configure(node, shape) with { Election = node.Election });
         Cluster.WriteTraceTo(options.Trace);
         Cluster.Invariants.Snapshots.SampleBytes = PressureSettings.SegmentBytes / 4;
@@ -88,7 +90,7 @@ internal sealed class DegradedMinorityRun
 
         if (hasSecondFault) RunSecondFault(healthy);
         RunFor(MaxOutage);
-        _isEnding = true;
+        _shouldClientsStop = true;
         RequireReturn();
         _programs.Host.ThrowIfRanOnOtherThread();
     }
@@ -126,7 +128,7 @@ internal sealed class DegradedMinorityRun
         await using var locks = probe.CreateLocks();
         await using var held = holdsLock ? await locks.AcquireAsync(program.Name) : null;
         var outage = TimeSpan.Zero;
-        while (!_isEnding)
+        while (!_shouldClientsStop)
         {
             var startedAt = Cluster.Now;
             var failure = await probe.TryRoundAsync(s_maxRound);
@@ -144,14 +146,15 @@ internal sealed class DegradedMinorityRun
     /// </summary>
     private void RunSecondFault(List<SimulatedNode> healthy)
     {
-        _isEnding = true;
+        _shouldClientsStop = true;
         RunFor(MaxOutage);
-        var second = new DegradedMember(Cluster, healthy[(int)_programs.Random.Below(healthy.Count)], _programs.Random, s_diskFaults);
+        var second = new DegradedMember(Cluster, healthy[(int)_programs.Random.Below(healthy.Count)], _programs.Random, s_secondFaults);
         healthy.Remove(second.Node);
         _degraded.Add(second);
         second.Begin(_programs.Random.Between(s_secondFaultDuration / 2, 1.5 * s_secondFaultDuration));
         for (var end = Cluster.Now + (1.5 * s_secondFaultDuration); Cluster.Now < end; RunFor(s_pause))
         {
+            // A delete is accepted even on a full disk, so it keeps the log moving.
             Cluster.Delete(healthy[0], "missing");
             if (healthy.Find(node => node.Actors!.View.DrainReason is not null) is { } drained)
                 throw Violation("HealthyMembersServe", $"{drained.Actors!.View.DrainReason!.Description}");

@@ -25,13 +25,13 @@ namespace ActorQuorum.StateMachine.Journal;
 /// <param name="index">The index.</param>
 /// <param name="batch">The records.</param>
 /// <param name="revision">The new revision.</param>
-/// <param name="share">
+/// <param name="assignment">
 /// If the journal is sharded over several clusters, the slices (groups of persistence IDs) that this cluster owns. Otherwise null.
 /// </param>
 /// <param name="hasIdRecords">Whether the feature level allows a head key to hold a whole <see cref="IdRecord"/>.</param>
 /// <param name="skippedTo">See <see cref="IssueContext.SkippedTo"/>.</param>
 internal sealed class AppendApplier(
-    IKeyIndex index, AppendBatch batch, long revision, SliceAssignment? share, bool hasIdRecords, long? skippedTo)
+    IKeyIndex index, AppendBatch batch, long revision, SliceAssignment? assignment, bool hasIdRecords, long? skippedTo)
 {
     // The letters that name the kinds of journal keys appear below as 'e' (event record), 'h' (head) and 'n' (list of persistence IDs).
     private readonly PersistenceKeys _keys = batch.Keys;
@@ -66,9 +66,9 @@ internal sealed class AppendApplier(
     public WriteOutcome Apply()
     {
         // A restore gives the cluster a new Raft cluster ID. A restored cluster may have lost events, so it rejects appends until
-        // MapStep.Accept records the new ID in its share.
-        var isRestored = share is not null && share.RaftId != batch.ClusterId;
-        if (batch.ShareId != share?.Id || isRestored) return new(JournalRoutingGuard.Misrouted);
+        // MapStep.Accept records the new ID in its assignment.
+        var isRestored = assignment is not null && assignment.RaftId != batch.ClusterId;
+        if (batch.ShareId != assignment?.Id || isRestored) return new(JournalRoutingGuard.Misrouted);
         CompareHeads();
         if (_accepted.Count > 0) Store();
         return new(null, new(_results.Length, _results), HasChanged: _accepted.Count > 0);
@@ -76,7 +76,7 @@ internal sealed class AppendApplier(
 
     private static int CompareIds(AppendRecord left, AppendRecord right) => left.Id.Span.SequenceCompareTo(right.Id.Span);
 
-    private static int CompareIdsAndPositions(AppendRecord left, AppendRecord right)
+    private static int CompareIdsThenBatchOrder(AppendRecord left, AppendRecord right)
     {
         var order = CompareIds(left, right);
         return order != 0 ? order : left.Number - right.Number;
@@ -85,7 +85,7 @@ internal sealed class AppendApplier(
     private void CompareHeads()
     {
         AppendRecord[] sorted = [.. batch.Records];
-        Array.Sort(sorted, CompareIdsAndPositions);
+        Array.Sort(sorted, CompareIdsThenBatchOrder);
         StoredHead? head = null;
         var result = AppendResult.Stored;
         for (var i = 0; i < sorted.Length; i++)
@@ -110,16 +110,16 @@ internal sealed class AppendApplier(
 
     private AppendResult CheckRecord(AppendRecord record, StoredHead? stored)
     {
-        if (share is not null)
+        if (assignment is not null)
         {
             var slice = Slices.Of(record.Id);
-            if (!share.Owns(slice)) return AppendResult.OtherCluster;
+            if (!assignment.Owns(slice)) return AppendResult.OtherCluster;
 
             // An inherited slice has moved here from another cluster, which may hold earlier events of an ID that has no head here. The
             // writer must check that cluster first (IsContinuation). No check is needed once the slice is settled, which means that all its
             // heads have been copied here.
-            var isKnownToBeNew = batch.HasWriterFingerprints && share.IsSettled(slice);
-            if (stored is null && share.Inherits(slice) && !isKnownToBeNew)
+            var isKnownToBeNew = batch.HasWriterFingerprints && assignment.IsSettled(slice);
+            if (stored is null && assignment.Inherits(slice) && !isKnownToBeNew)
                 return record.IsContinuation ? AppendResult.Stored : AppendResult.EarlierHead;
         }
 
@@ -172,7 +172,7 @@ internal sealed class AppendApplier(
         var lastPosition = 0;
         foreach (var record in batch.Records)
         {
-            if (_results[record.Number] != 0) continue;
+            if (_results[record.Number] != (byte)AppendResult.Stored) continue;
             lastPosition = count + record.EventCount - 1;
             _positions[record.Number] = lastPosition;
             count += Math.Max(record.EventCount, OffsetIssuer.MinOffsetsPerRecord);
@@ -213,9 +213,9 @@ internal sealed class AppendApplier(
                 return (SharedIndexEntry.GetKey(prefix, epoch, revision, last.Id, last.LastSequenceNr),
                     SharedIndexEntry.Encode(group, _valueWriter));
 
-            // A reader of an unshared entry computes the offset from two stored numbers, an epoch start and a position: the middle field is
-            // the entry's revision minus the start (see Epoch.GetLastOffset). Storing this revision as the start makes that difference
-            // zero, so the stored position can supply all lower 32 bits, including the marker.
+            // An unshared entry stores an epoch start and a position. A reader computes the offset from the epoch, the entry's revision
+            // minus that start, and the position (see Epoch.GetLastOffset). With this revision as the start, the difference is zero, so the
+            // position alone supplies the lower 32 bits of the offset.
             Invariant.Check(group.Length == 1, "a key that is not shared has one entry");
             var key = _keys.WriteIndexKey(_keyBuffer, tag, epoch, last.Id, last.LastSequenceNr);
             var value = _valueWriter.Reset().Number(revision).Number((uint)last.LastOffset).Written;
@@ -268,7 +268,7 @@ internal sealed class AppendApplier(
     {
         foreach (var record in _withNewIds)
         {
-            Invariant.Check(_results[record.Number] == 0, "the first record of a new id cannot be refused");
+            Invariant.Check(_results[record.Number] == (byte)AppendResult.Stored, "the first record of a new id cannot be refused");
 
             // A record begins with its epoch, which is skipped, followed by the full persistence ID if the key holds only a hash of it.
             var reader = new PackedReader(default, record.Value.Span);

@@ -73,8 +73,8 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
     }
 
     /// <summary>
-    /// Returns how many keys below <paramref name="key"/> this file creates, minus how many it deletes. Each head's row stores that number
-    /// for its own key, and <c>NetKeys</c> is the total for the file.
+    /// Returns how many keys below <paramref name="key"/> this file creates, minus how many it deletes. Each head's row stores that running
+    /// total over the rows before it, and <c>NetKeys</c> is the total of the whole file.
     /// </summary>
     public int CountBelow(ReadOnlySpan<byte> key)
     {
@@ -115,6 +115,7 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
         }
     }
 
+    /// <summary>Returns the size that compacting this file's changes after a revision would free.</summary>
     public StoredBytes MeasureHistory(long afterRevision)
     {
         if (afterRevision >= metadata.LastRevision) return default;
@@ -162,18 +163,18 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
     public IEnumerable<int?> Verify()
     {
         var crc = 0u;
-        var isRead = true;
-        for (var offset = 0L; isRead && offset < metadata.SizeBytes; offset += VerifyChunkBytes)
+        var isReadable = true;
+        for (var offset = 0L; isReadable && offset < metadata.SizeBytes; offset += VerifyChunkBytes)
         {
             var length = (int)Math.Min(VerifyChunkBytes, metadata.SizeBytes - offset);
             var buffer = BufferPool.Rent(length);
-            isRead = store.Files.Read(file, offset, crc: null, buffer.AsSpan(0, length)) is null;
+            isReadable = store.Files.Read(file, offset, crc: null, buffer.AsSpan(0, length)) is null;
             crc = Crc32C.Append(crc, buffer.AsSpan(0, length));
             BufferPool.Return(buffer);
             yield return length;
         }
 
-        file.IsCorrupt = !isRead || crc != metadata.Crc;
+        file.IsCorrupt = !isReadable || crc != metadata.Crc;
         if (file.IsCorrupt) yield return null;
     }
 
@@ -211,7 +212,7 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
     {
         var fields = row.Fields;
         before = new(fields.Number(), fields.Number());
-        return new(ReadRowNumber(row), CopyRowRest(row), (int)fields.Signed(), new(fields.Number(), fields.Number()));
+        return new(ReadRowNumber(row), CopyRowRest(row), NetKeys: (int)fields.Signed(), History: new(fields.Number(), fields.Number()));
     }
 
     private IEnumerable<KeyVersion> Read(Table table, ReadOnlyMemory<byte> from, long revision, bool fillsCache)

@@ -7,13 +7,13 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Tracks the events that one projection worker is currently handling, so that an erasure in the same process does not deadlock with a
-/// handler that is awaiting that erasure.
+/// Tracks the events that one projection worker is currently handling. An erasure normally waits until every projection has handled the
+/// events that it deletes, which would deadlock if a handler is itself awaiting that erasure.
 /// </summary>
 /// <remarks>
-/// Instead of waiting, the erasure deletes the event and leaves a marker in the projection's <see cref="ProjectionRegistration"/>, because
-/// the batch then holds the only copy. The marker is removed when the batch is committed. If the batch is discarded or its lease expires,
-/// the marker becomes a defect that tells the operator that the read model has missed an event.
+/// Instead of waiting for a batch of its own process, the erasure deletes the event and leaves a marker in the projection's
+/// <see cref="ProjectionRegistration"/>, because the batch then holds the only copy. The marker is removed when the batch is committed. If
+/// the batch is discarded or its lease expires, the marker becomes a defect, which tells the operator that the read model missed an event.
 /// </remarks>
 internal sealed class RunningBatch(ProjectionSettings projection)
 {
@@ -32,7 +32,7 @@ internal sealed class RunningBatch(ProjectionSettings projection)
     /// The markers that this worker still has to remove, by event: the cluster that stores the marker, and whether a batch with the event
     /// has been committed.
     /// </summary>
-    private readonly Dictionary<(string Id, long Offset), (JournalClusterClient Part, bool IsCommitted)> _erased = [];
+    private readonly Dictionary<(string Id, long Offset), (JournalClusterClient Cluster, bool IsCommitted)> _erased = [];
     private List<FoundEvent> _events = [];
     private long _startedAt;
 
@@ -61,8 +61,12 @@ internal sealed class RunningBatch(ProjectionSettings projection)
         s_running.GetOrCreateValue(projection.Journal).TryRemove(this, out _);
         lock (_gate)
         {
-            foreach (var key in isCommitted && _erased.Count > 0 ? _events.Select(found => (found.PersistenceId, found.Offset)) : [])
-                if (_erased.TryGetValue(key, out var erased)) _erased[key] = (erased.Part, IsCommitted: true);
+            if (isCommitted && _erased.Count > 0)
+            {
+                foreach (var key in _events.Select(found => (found.PersistenceId, found.Offset)))
+                    if (_erased.TryGetValue(key, out var erased)) _erased[key] = (erased.Cluster, IsCommitted: true);
+            }
+
             _events = [];
         }
     }
@@ -90,9 +94,8 @@ internal sealed class RunningBatch(ProjectionSettings projection)
         await ProjectionRegistration.ChangeAsync(cluster, projection.Name, AddMarker, stop).AnyContext();
         if (isMarked && Contains(id, offset)) return true;
 
-        // The batch has ended meanwhile or the marker did not fit. Remove the marker without recording a defect (isCommitted: true),
-        // because the caller decides that from the projection's offsets.
-        await RemoveMarkerAsync(cluster, offset, isCommitted: true, stop).AnyContext();
+        // The batch has ended meanwhile or the marker did not fit. The caller decides from the offsets whether the event was missed.
+        await RemoveMarkerAsync(cluster, offset, recordsDefect: false, stop).AnyContext();
         return false;
 
         ProjectionRegistration AddMarker(ProjectionRegistration registration)
@@ -111,15 +114,15 @@ internal sealed class RunningBatch(ProjectionSettings projection)
     {
         foreach (var (key, (cluster, isCommitted)) in _erased.Where(erased => isDropping || erased.Value.IsCommitted).ToList())
         {
-            await RemoveMarkerAsync(cluster, key.Offset, isCommitted, abort).AnyContext();
+            await RemoveMarkerAsync(cluster, key.Offset, recordsDefect: !isCommitted, abort).AnyContext();
             _erased.Remove(key);
         }
     }
 
-    private Task RemoveMarkerAsync(JournalClusterClient cluster, long offset, bool isCommitted, CancellationToken stop)
+    private Task RemoveMarkerAsync(JournalClusterClient cluster, long offset, bool recordsDefect, CancellationToken stop)
     {
         var marker = ErasedInFlightEvent.Of(projection.Lease, offset);
         return ProjectionRegistration.ChangeAsync(
-            cluster, projection.Name, registration => registration.ResolveErasedEvents(erased => erased == marker, isCommitted), stop);
+            cluster, projection.Name, registration => registration.ResolveErasedEvents(erased => erased == marker, !recordsDefect), stop);
     }
 }
