@@ -102,7 +102,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         {
             var kind = AuthChange.Parser.ParseFrom(request).Kind;
             if (kind == AuthChange.Types.Kind.Unknown || !Enum.IsDefined(kind)) return FeatureLevel.Unknown;
-            return kind == AuthChange.Types.Kind.SetTokenKey ? FeatureLevel.PrivateTokenKey : null;
+            return kind is AuthChange.Types.Kind.SetTokenKey or AuthChange.Types.Kind.LogOut ? FeatureLevel.PrivateTokenKey : null;
         }
         catch (InvalidProtocolBufferException)
         {

@@ -44,6 +44,8 @@ internal sealed class ServerServices : IServiceRegistry, IDisposable
         services.AddTo(this);
         _overview = new(node, services.Access, host.Time, isEmbedded: host.IsTls is null);
         Add(_overview, Dashboard.Wire.Overview.BindService);
+        Add(new LockListService(node, services.Access), Dashboard.Wire.Locks.BindService);
+        Add(new LogOutService(node, services.Access), Dashboard.Wire.Logins.BindService);
         var health = new HealthService(new(node, drain), drain, host.Time);
         Map(health, health);
         AddGrpc(messageLimitBytes);

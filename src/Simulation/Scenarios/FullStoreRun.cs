@@ -1,5 +1,4 @@
 using ActorQuorum.Core;
-using ActorQuorum.Replicas;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;

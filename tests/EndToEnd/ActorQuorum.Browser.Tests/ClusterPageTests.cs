@@ -86,7 +86,7 @@ public sealed class ClusterPageTests(Browser browser)
         await page.GetByLabel("Address for the other members").FillAsync("127.0.0.1:1");
         await page.GetByLabel("Address for clients").FillAsync("127.0.0.1:2");
         await page.GetByRole(AriaRole.Button, new() { Name = "Add", Exact = true }).ClickAsync();
-        (await page.GetByRole(AriaRole.Alert).TextContentAsync()).ShouldBe("Peer URLs already exists");
+        (await page.GetByRole(AriaRole.Alert).TextContentAsync()).ShouldStartWith("A member already has this name");
     }
 
     [SkippableFact]
@@ -105,7 +105,7 @@ public sealed class ClusterPageTests(Browser browser)
     public async Task A_cluster_with_users_asks_for_a_name_and_a_password()
     {
         await using var cluster = await WebCluster.StartAsync(1);
-        await AddUserAsync(cluster);
+        await cluster.EnableAuthenticationAsync();
         var page = await browser.OpenAsync(cluster.GetPageUrl("n1"));
         await page.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
         await WaitForHeadingAsync(page, "Log in to see this cluster");
@@ -114,7 +114,7 @@ public sealed class ClusterPageTests(Browser browser)
         await page.GetByLabel("Password").FillAsync("wrong");
         var logIn = page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Log in" });
         await logIn.ClickAsync();
-        await page.GetByText("authentication failed").WaitForAsync();
+        await page.GetByText("The name or the password is wrong.").WaitForAsync();
         await page.GetByLabel("Password").FillAsync("secret");
         await logIn.ClickAsync();
         await WaitForHeadingAsync(page, "Healthy");
@@ -126,7 +126,7 @@ public sealed class ClusterPageTests(Browser browser)
     public async Task A_page_asks_for_a_login_only_once(string route)
     {
         await using var cluster = await WebCluster.StartAsync(1);
-        await AddUserAsync(cluster);
+        await cluster.EnableAuthenticationAsync();
         var requests = 0;
         var page = await browser.OpenAsync(cluster.GetPageUrl("n1", route), async page =>
         {
@@ -161,20 +161,6 @@ public sealed class ClusterPageTests(Browser browser)
         await WaitForHeadingAsync(page, Name);
         (await page.Locator("main img").CountAsync()).ShouldBe(0);
         (await page.TitleAsync()).ShouldNotBe("bad");
-    }
-
-    private static async Task AddUserAsync(WebCluster cluster)
-    {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new(cluster.GetPageUrl("n1")) };
-        await CallAsync("v3/auth/user/add", """{"name":"root","password":"secret"}""");
-        await CallAsync("v3/auth/user/grant", """{"user":"root","role":"root"}""");
-        await CallAsync("v3/auth/enable", "{}");
-
-        async Task CallAsync(string path, string json)
-        {
-            using var answer = await http.PostAsync(path, new StringContent(json));
-            answer.EnsureSuccessStatusCode();
-        }
     }
 
     internal static Task WaitForHeadingAsync(IPage page, string text) =>

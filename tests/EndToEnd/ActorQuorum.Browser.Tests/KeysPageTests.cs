@@ -1,5 +1,6 @@
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
+using static ActorQuorum.Browser.Tests.Locators;
 
 namespace ActorQuorum.Browser.Tests;
 
@@ -48,6 +49,7 @@ public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
         await page.GetByRole(AriaRole.Dialog).GetByText("blue").WaitForAsync();
         (await Store.GetAsync("color"))!.Value.ToString().ShouldBe("blue");
 
+        await page.GetByLabel("Replace what is stored").CheckAsync();
         await Button(page, "Save").ClickAsync();
         await Row(page, "color").GetByText("green").WaitForAsync();
     }
@@ -108,10 +110,4 @@ public sealed class KeysPageTests(Browser browser) : IAsyncLifetime
         await page.GetByRole(AriaRole.Dialog).GetByLabel("Value").FillAsync(value);
         await Button(page, "Save").ClickAsync();
     }
-
-    private static ILocator Link(IPage page, string name) => page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true });
-
-    private static ILocator Button(IPage page, string name) => page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
-
-    private static ILocator Row(IPage page, string key) => page.Locator($"tr[data-key='{key}']");
 }

@@ -55,6 +55,20 @@ public sealed partial class ReplayPageTests(Browser browser)
     }
 
     [SkippableFact]
+    public async Task Play_leaves_an_explanation_although_the_frame_began_before_the_click()
+    {
+        await using var cluster = await WebCluster.StartAsync(1);
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1", "replay"), page => page.AddInitScriptAsync("""
+            const request = requestAnimationFrame;
+            window.requestAnimationFrame = callback => request(now => callback(now - 50));
+            """));
+        await page.GetByRole(AriaRole.Link, new() { Name = "The leader crashes" }).ClickAsync();
+        await page.GetByText("All nodes have the same log").WaitForAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Play" }).ClickAsync();
+        await page.GetByText("The new entry is on its way").WaitForAsync();
+    }
+
+    [SkippableFact]
     public async Task With_reduced_motion_states_change_but_messages_are_not_animated()
     {
         await using var server = await ReplayServer.StartAsync(CancellationToken.None);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using ActorQuorum.Configuration;
 using ActorQuorum.Server;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -75,6 +76,26 @@ public sealed class WebCluster : IAsyncDisposable
     }
 
     public string GetPageUrl(string name, string route = "") => $"http://{GetClientAddress(name)}/#/{route}";
+
+    /// <summary>Calls the JSON API of a node, and returns the status and the body.</summary>
+    public async Task<(HttpStatusCode Status, string Body)> PostAsync(string name, string path, string json, string? token = null)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new(GetPageUrl(name)) };
+        if (token is not null) http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", token);
+        using var response = await http.PostAsync(path, new StringContent(json));
+        return (response.StatusCode, await response.Content.ReadAsStringAsync());
+    }
+
+    /// <summary>Adds the user root with the password "secret", after the given calls of the Auth service.</summary>
+    public async Task EnableAuthenticationAsync(params (string Path, string Json)[] calls)
+    {
+        (string, string)[] root =
+        [
+            ("user/add", """{"name":"root","password":"secret"}"""), ("user/grant", """{"user":"root","role":"root"}"""), ("enable", "{}"),
+        ];
+        foreach (var (path, json) in calls.Concat(root))
+            (await PostAsync("n1", $"v3/auth/{path}", json)).Status.ShouldBe(HttpStatusCode.OK);
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -25,6 +25,7 @@ internal sealed partial class AuthState
             AuthChange.Types.Kind.GrantPermission => GrantPermission(change.Role, change.Permission),
             AuthChange.Types.Kind.RevokePermission => RevokePermission(change.Role, change.Permission),
             AuthChange.Types.Kind.SetTokenKey => (TokenKey.IsEmpty ? WithTokenKey(change.Secret.Memory) : this, null),
+            AuthChange.Types.Kind.LogOut => LogOut(change.User),
             _ => Rejected(Rejection.UnknownCommand),
         };
         rejection = reason;
@@ -78,6 +79,10 @@ internal sealed partial class AuthState
         var updated = user with { PasswordHash = user.HasNoPassword ? default : hash, CredentialRevision = Revision + 1 };
         return (WithUser(updated), null);
     }
+
+    private (AuthState, Rejection?) LogOut(string name) => Users.TryGetValue(name, out var user)
+        ? (WithUser(user with { Logouts = user.Logouts + 1 }), null)
+        : Rejected(AuthRejection.UserNotFound);
 
     private (AuthState, Rejection?) GrantRole(string name, string role)
     {

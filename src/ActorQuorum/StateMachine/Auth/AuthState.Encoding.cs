@@ -58,10 +58,14 @@ internal sealed partial class AuthState
         NoPassword = user.HasNoPassword,
         Roles = { user.Roles },
         CredentialRevision = user.CredentialRevision,
+        Logouts = user.Logouts,
     };
 
     private static AuthUser Restore(StoredUser user) =>
-        new(user.Name, user.PasswordHash.Memory, user.NoPassword, AuthUser.NoRoles.Union(user.Roles), user.CredentialRevision);
+        new(user.Name, user.PasswordHash.Memory, user.NoPassword, AuthUser.NoRoles.Union(user.Roles), user.CredentialRevision)
+        {
+            Logouts = user.Logouts,
+        };
 
     private static KeyPermission ToPermission(StoredPermission stored) =>
         new((KeyAccess)stored.Access, new(stored.Key.Memory, stored.RangeEnd.Memory));

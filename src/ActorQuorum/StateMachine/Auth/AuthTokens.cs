@@ -10,8 +10,8 @@ namespace ActorQuorum.StateMachine.Auth;
 
 /// <summary>
 /// Issues and validates user tokens. A token is signed with the key in the replicated state, so every member accepts it. A token
-/// becomes invalid if the user is deleted, the password changes or authentication is disabled. A member also rejects a token that
-/// has not been used on that member for <see cref="IdleTime"/>.
+/// becomes invalid if the user is deleted, the password changes or authentication is disabled, and a token of the web page also when its
+/// user logs out. A member also rejects a token that has not been used on that member for <see cref="IdleTime"/>.
 /// </summary>
 /// <param name="time">The clock. The clock skew between members must be less than <see cref="IdleTime"/>.</param>
 internal sealed class AuthTokens(TimeProvider time)
@@ -26,6 +26,9 @@ internal sealed class AuthTokens(TimeProvider time)
     private const int RevisionOffset = sizeof(long);
     private const int NameOffset = RevisionOffset + sizeof(long);
     private const int SignatureBytes = HMACSHA256.HashSizeInBytes;
+
+    /// <summary>Precedes a token that ends at a logout. Its signature also covers <see cref="AuthUser.Logouts"/>.</summary>
+    private const string PagePrefix = "page.";
 
     // Only tokens with a valid signature are cached, so this limit is hard to reach. A token that does not fit into the cache expires
     // one IdleTime after it was issued, even if it is in use.
@@ -45,14 +48,14 @@ internal sealed class AuthTokens(TimeProvider time)
     public TimeSpan? MaxAge { get; init; }
 
     /// <summary>Creates a token. The user's password must already have been verified.</summary>
-    public string Issue(AuthState auth, AuthUser user)
+    public string Issue(AuthState auth, AuthUser user, bool endsAtLogout = false)
     {
         var token = new byte[NameOffset + Encoding.UTF8.GetByteCount(user.Name) + SignatureBytes];
         BinaryPrimitives.WriteInt64LittleEndian(token, time.GetUtcNow().ToUnixTimeMilliseconds());
         BinaryPrimitives.WriteInt64LittleEndian(token.AsSpan(RevisionOffset), user.CredentialRevision);
         Encoding.UTF8.GetBytes(user.Name, token.AsSpan(NameOffset));
-        Sign(auth, user, token.AsSpan(..^SignatureBytes), token.AsSpan(^SignatureBytes..));
-        return Base64Url.EncodeToString(token);
+        Sign(auth, user, endsAtLogout, token.AsSpan(..^SignatureBytes), token.AsSpan(^SignatureBytes..));
+        return (endsAtLogout ? PagePrefix : "") + Base64Url.EncodeToString(token);
     }
 
     /// <summary>Returns the caller that a token identifies, or null if the token is invalid.</summary>
@@ -61,7 +64,7 @@ internal sealed class AuthTokens(TimeProvider time)
         if (_cache.TryGetValue(token, out var cached) && cached.Key.Span.SequenceEqual(auth.TokenKey.Span))
         {
             if (time.GetElapsedTime(cached.LastTimestamp) > IdleTime || time.GetUtcNow() - cached.IssuedAt >= MaxAge
-                || auth.FindUser(cached.Caller, out _) is not null)
+                || auth.FindUser(cached.Caller, out var user) is not null || (EndsAtLogout(token) && user.Logouts != cached.Logouts))
             {
                 _cache.TryRemove(token, out _);
                 return null;
@@ -73,7 +76,8 @@ internal sealed class AuthTokens(TimeProvider time)
 
         if (Verify(auth, token) is not var (caller, issuedAt)) return null;
         Prune();
-        if (_cache.Count < MaxCachedTokens) _cache[token] = new(caller, auth.TokenKey, issuedAt) { LastTimestamp = time.GetTimestamp() };
+        if (_cache.Count < MaxCachedTokens)
+            _cache[token] = new(caller, auth.TokenKey, issuedAt, auth.Users[caller.User!].Logouts) { LastTimestamp = time.GetTimestamp() };
         return caller;
     }
 
@@ -82,8 +86,11 @@ internal sealed class AuthTokens(TimeProvider time)
     public static string? ReadUser(string token) =>
         Decode(token) is { } bytes ? Encoding.UTF8.GetString(bytes.AsSpan()[NameOffset..^SignatureBytes]) : null;
 
-    private static byte[]? Decode(string token)
+    private static bool EndsAtLogout(string token) => token.StartsWith(PagePrefix, StringComparison.Ordinal);
+
+    private static byte[]? Decode(string text)
     {
+        var token = text.AsSpan(EndsAtLogout(text) ? PagePrefix.Length : 0);
         var bytes = new byte[Base64Url.GetMaxDecodedLength(token.Length)];
         var status = Base64Url.DecodeFromChars(token, bytes, out _, out var length);
         if (status != OperationStatus.Done || length <= NameOffset + SignatureBytes) return null;
@@ -94,11 +101,18 @@ internal sealed class AuthTokens(TimeProvider time)
     }
 
     /// <summary>Signs a token. The signature also covers the password hash, so that a new password invalidates the user's tokens.</summary>
-    private void Sign(AuthState auth, AuthUser user, ReadOnlySpan<byte> content, Span<byte> signature)
+    private void Sign(AuthState auth, AuthUser user, bool endsAtLogout, ReadOnlySpan<byte> content, Span<byte> signature)
     {
         using var hash = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, auth.TokenKey.IsEmpty ? _ownKey : auth.TokenKey.Span);
         hash.AppendData(content);
         hash.AppendData(user.PasswordHash.Span);
+        if (endsAtLogout)
+        {
+            Span<byte> logouts = stackalloc byte[sizeof(long)];
+            BinaryPrimitives.WriteInt64LittleEndian(logouts, user.Logouts);
+            hash.AppendData(logouts);
+        }
+
         hash.GetHashAndReset(signature);
     }
 
@@ -114,7 +128,7 @@ internal sealed class AuthTokens(TimeProvider time)
         // A user without a password never gets a token, and has no secret hash that would protect the signature.
         if (auth.FindUser(caller, out var user) is not null || user.PasswordHash.IsEmpty) return null;
         Span<byte> signature = stackalloc byte[SignatureBytes];
-        Sign(auth, user, content, signature);
+        Sign(auth, user, EndsAtLogout(token), content, signature);
         if (!CryptographicOperations.FixedTimeEquals(signature, bytes.AsSpan(^SignatureBytes..))) return null;
         var issuedAt = DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(content));
         var age = time.GetUtcNow() - issuedAt;
@@ -133,7 +147,7 @@ internal sealed class AuthTokens(TimeProvider time)
             if (time.GetElapsedTime(cached.LastTimestamp) > IdleTime) _cache.TryRemove(token, out _);
     }
 
-    private sealed class CachedToken(Caller caller, ReadOnlyMemory<byte> key, DateTimeOffset issuedAt)
+    private sealed class CachedToken(Caller caller, ReadOnlyMemory<byte> key, DateTimeOffset issuedAt, long logouts)
     {
         private long _lastTimestamp;
 
@@ -142,6 +156,8 @@ internal sealed class AuthTokens(TimeProvider time)
         public ReadOnlyMemory<byte> Key { get; } = key;
 
         public DateTimeOffset IssuedAt { get; } = issuedAt;
+
+        public long Logouts { get; } = logouts;
 
         public long LastTimestamp
         {

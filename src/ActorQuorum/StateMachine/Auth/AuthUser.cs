@@ -17,6 +17,9 @@ internal sealed record AuthUser(
 
     public static ImmutableSortedSet<string> NoRoles { get; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
+    /// <summary>How often the user has logged out of the web page. A page's token is valid only while this number is unchanged.</summary>
+    public long Logouts { get; init; }
+
     public bool IsRoot => Roles.Contains(AuthRole.Root);
 
     /// <summary>The approximate memory usage. Role names are shared, so only their references are counted.</summary>

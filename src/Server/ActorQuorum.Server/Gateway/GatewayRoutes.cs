@@ -66,6 +66,8 @@ internal static class GatewayRoutes
 
         // Used by the web page. The actorquorum/ prefix avoids conflicts with etcd's paths.
         ["actorquorum/overview"] = "/actorquorum.v1.Overview/Watch",
+        ["actorquorum/locks"] = "/actorquorum.v1.Locks/List",
+        ["actorquorum/logout"] = "/actorquorum.v1.Logins/LogOut",
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
     public static IEnumerable<string> Paths => s_routes.Keys.SelectMany(path => (string[])[Prefix + path, LegacyPrefix + path]);

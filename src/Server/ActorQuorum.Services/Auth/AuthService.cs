@@ -193,7 +193,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 
         // Use the latest key, because it may have been set or discarded while the password was checked.
         if (access.State.TokenKey.IsEmpty && !isLocal) await SetTokenKeyAsync(context);
-        return new() { Header = header, Token = access.Tokens.Issue(access.State, user) };
+        return new() { Header = header, Token = access.Tokens.Issue(access.State, user, request.EndsAtLogout) };
     }
 
     /// <summary>Sets the key for tokens, which a cluster lacks after a restore or an upgrade. The first of several logins wins.</summary>

@@ -41,6 +41,8 @@ internal sealed class CallAccess(
         ["/v3electionpb.Election"] = Rule.Data,
         ["/actorquorum.v1.Writes"] = Rule.Data,
         ["/actorquorum.v1.Calls"] = Rule.Data,
+        ["/actorquorum.v1.Locks"] = Rule.Data,
+        ["/actorquorum.v1.Logins"] = Rule.AnyUser,
         ["/actorquorum.v1.Overview"] = Rule.AnyUser,
         ["/actorquorum.v1.Revisions"] = Rule.Root,
         ["/etcdserverpb.Auth"] = Rule.UserChange,

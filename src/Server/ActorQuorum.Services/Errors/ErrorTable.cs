@@ -41,13 +41,13 @@ internal static class ErrorTable
     /// <summary>The request cannot be parsed as the method's message type.</summary>
     public static Status InvalidMessage => new(StatusCode.Internal, Rejection.MalformedMessage.Error);
 
-    /// <summary>The server has a bug. The client gets no details.</summary>
     /// <summary>
     /// The error for etcd's Go client, which reconnects immediately and sends calls round-robin to all endpoints. It retries a write on the
     /// next endpoint only after this exact text, which means that nothing was sent (isSafeRetryMutableRPC).
     /// </summary>
     public static Status NotSent => new(StatusCode.Unavailable, "there is no connection available");
 
+    /// <summary>The server has a bug. The client gets no details.</summary>
     public static Status InternalError => new(StatusCode.Internal, "actorquorum: internal error; see the server log for details");
 
     public static Status ToStatus(QuorumError error) => error switch

@@ -63,6 +63,7 @@ export function takeSnapshot(node) {
     progress,
   ], {
     label: 'Save',
+    changesNothing: true,
     run: async () => {
       const pieces = [];
       let [read, left] = [0, 0];

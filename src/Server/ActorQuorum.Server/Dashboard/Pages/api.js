@@ -1,13 +1,12 @@
 // Calls the node: etcd's v3 API as JSON. All paths are relative, so the page works below any prefix.
+import {keepAddress} from './address.js';
 import {confirm, element} from './dom.js';
+import {explain, unauthenticated, userMissing} from './errors.js';
 
 const tokenName = 'actorquorum.token';
 const userName = 'actorquorum.user';
-/** gRPC's UNAUTHENTICATED status code. */
-export const unauthenticated = 16;
-
-/** The status code that etcd returns for a call without a user. */
-export const userMissing = 3;
+const logOutMs = 10_000;
+export const hostSessionEnded = 'Your session has expired. Reload this page.';
 const lost = 'The node is not responding. It may have stopped, or the network may be down.';
 
 /** A refused or failed call. `code` is gRPC's status code, or 0 if there was no answer. */
@@ -30,8 +29,9 @@ export async function call(path, body, signal) {
   });
 }
 
-/** Like `call`, but fails instead of asking for a login. */
-export const callWithoutLogin = async (path, body, signal) => await read(await post(path, body, signal));
+/** Like `call`, but fails instead of asking for a login if nobody is logged in. */
+export const callWithoutLogin = async (path, body, signal) =>
+  user() === null ? await read(await post(path, body, signal)) : await call(path, body, signal);
 
 /**
  * Reads a stream with one JSON document per line, until the stream ends or the signal is aborted.
@@ -56,11 +56,27 @@ export async function stream(path, body, onDocument, signal) {
 /** The name of the user who is logged in, or null. */
 export const user = () => sessionStorage.getItem(userName);
 
-export function logOut() {
+/** Ends the session in this tab at once, and then the user's sessions on the pages of all members. */
+export async function logOut() {
+  const request = post('v3/actorquorum/logout', {}, AbortSignal.timeout(logOutMs));
+  endSession();
+  forgetAddress();
+  try {
+    await read(await request);
+  } catch (error) {
+    if (error.code !== unauthenticated) throw error;
+  }
+}
+
+/** Forgets the token. The 'session-ended' event makes the page discard everything that it has read. */
+function endSession() {
   sessionStorage.removeItem(tokenName);
   sessionStorage.removeItem(userName);
-  location.reload();
+  dispatchEvent(new Event('session-ended'));
 }
+
+/** The address names the key or the persistence ID that was open. */
+const forgetAddress = () => keepAddress({});
 
 export function toBase64(value) {
   const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
@@ -95,8 +111,12 @@ async function post(path, body, signal) {
     throw new ApiError(lost, 0);
   }
 
-  // A host application with its own authentication redirects to its login page.
-  if (response.type === 'opaqueredirect') throw new ApiError('Your session has expired. Reload this page.', userMissing);
+  // A host application with its own authentication redirects to its login page, or responds with a bare 401.
+  if (response.type === 'opaqueredirect' || (response.status === 401 && !response.headers.get('Content-Type')?.includes('json'))) {
+    dispatchEvent(new Event('host-session-ended'));
+    throw new ApiError(hostSessionEnded, userMissing);
+  }
+
   return response;
 }
 
@@ -138,13 +158,15 @@ async function* createLines(body) {
 /** Runs a call. If it requires authentication, prompts the user to log in and retries. */
 async function withUser(run) {
   for (;;) {
-    const token = sessionStorage.getItem(tokenName);
+    const [token, name] = [sessionStorage.getItem(tokenName), user()];
     try {
       return await run();
     } catch (error) {
       if (!(error instanceof ApiError && needsLogin(error, token))) throw error;
-      const isNew = sessionStorage.getItem(tokenName) !== token;
-      if (!isNew && !await logIn()) throw new ApiError('This cluster requires a login.', unauthenticated);
+      await (sessionStorage.getItem(tokenName) === token ? logIn() : login);
+
+      // Never repeat one user's request in the name of another.
+      if (user() === null || (name !== null && user() !== name)) throw new ApiError('This cluster requires a login.', unauthenticated);
     }
   }
 }
@@ -161,12 +183,29 @@ let login = null;
 export const isLoggingIn = () => login !== null;
 
 /** Concurrent calls share one login dialog. */
-function logIn() {
-  return login ??= askForUser().finally(() => login = null);
+export function logIn() {
+  return login ??= replaceSession().finally(() => login = null);
 }
 
-function askForUser() {
-  const name = element('input', {name: 'username', autocomplete: 'username', required: true, autofocus: true, value: user() ?? ''});
+/** An open dialog can hold both what the last user has read and what they have typed, so it returns only for that user. */
+async function replaceSession() {
+  const previous = user();
+  const dialogs = [...document.querySelectorAll('dialog')];
+  for (const dialog of dialogs) dialog.hidden = true;
+  if (previous !== null) endSession();
+  await askForUser(previous);
+  const isOtherUser = previous !== null && user() !== previous;
+  for (const dialog of dialogs) {
+    if (isOtherUser) dialog.close();
+    else dialog.hidden = false;
+  }
+
+  if (isOtherUser) forgetAddress();
+  if (user() !== null) dispatchEvent(new Event('session-started'));
+}
+
+function askForUser(previous) {
+  const name = element('input', {name: 'username', autocomplete: 'username', required: true, autofocus: true, value: previous ?? ''});
   const password = element('input', {name: 'password', type: 'password', autocomplete: 'current-password', required: true});
   return confirm('Log in', [
     element('p', null, 'This cluster requires a login.'),
@@ -174,11 +213,12 @@ function askForUser() {
     element('label', null, 'Password', password),
   ], {
     label: 'Log in',
+    changesNothing: true,
     run: async () => {
-      const answer = await read(await post('v3/auth/authenticate', {name: name.value, password: password.value}));
+      const request = {name: name.value, password: password.value, endsAtLogout: true};
+      const answer = await post('v3/auth/authenticate', request).then(read).catch(error => Promise.reject(explain(error)));
       sessionStorage.setItem(tokenName, answer.token);
       sessionStorage.setItem(userName, name.value);
-      dispatchEvent(new Event('user'));
     },
   });
 }

@@ -1,8 +1,9 @@
 // The first screen: whether the cluster is healthy, and what to do if not.
-import {ApiError, isLoggingIn, stream, unauthenticated} from './api.js';
+import {ApiError, isLoggingIn, stream} from './api.js';
 import {addMember, compact, handOver, removeMember, takeSnapshot} from './actions.js';
 import {createCharts} from './charts/charts.js';
 import {element, fill, patch, svg} from './dom.js';
+import {unauthenticated} from './errors.js';
 import {memberPageUrl} from './links.js';
 import {pause} from './live.js';
 import {memberLink, memberName, renderMembers} from './members.js';

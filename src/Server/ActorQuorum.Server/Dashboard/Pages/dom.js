@@ -74,21 +74,41 @@ function append(node, children) {
  * Asks for confirmation, then runs an action. The dialog stays open while the action runs, and shows any error.
  * @param title A question, such as "Delete the key?".
  * @param text A string, a node, or a list of them, for example form fields.
- * @param action {label, run, danger}: the button's text, an async function, and whether the action is destructive.
+ * @param action {label, run, danger, changesNothing}: the button's text, an async function, whether the action is destructive, and
+ * whether it only reads, so that the user can cancel it at any time.
  * @returns Whether the action succeeded.
  */
 export function confirm(title, text, action) {
   const problem = element('p', {class: 'error', role: 'alert', hidden: true});
-  const cancel = element('button', {type: 'button', onclick: () => dialog.close()}, 'Cancel');
+  const cancel = element('button', {type: 'button', onclick: onCancel}, 'Cancel');
   const submit = element('button', {class: action.danger ? 'danger' : 'primary'}, action.label);
-  const form = element('form', {method: 'dialog', onsubmit: run},
+  const form = element('form', {method: 'dialog', onsubmit: run, oninput: () => hasInput = true},
     element('h2', null, title),
     typeof text === 'string' ? element('p', null, text) : text,
     problem,
     element('div', {class: 'buttons'}, cancel, submit));
-  const dialog = element('dialog', {'aria-label': title}, form);
-  const leave = () => dialog.close();
-  let isDone = false;
+  const dialog = element('dialog', {'aria-label': title, onkeydown: onKey}, form);
+  const leave = () => hasInput || isChanging() || dialog.close();
+  const isChanging = () => submit.disabled && !action.changesNothing;
+  let [isDone, hasInput, hasWarned] = [false, false, false];
+
+  function onKey(event) {
+    if (event.key !== 'Escape') return;
+    event.preventDefault();
+    if (hasInput && !isChanging()) say('Press Cancel to discard what you have entered.');
+    else onCancel();
+  }
+
+  function onCancel() {
+    if (hasWarned || !isChanging()) return dialog.close();
+    hasWarned = true;
+    say('The request was sent, and may still take effect. If you close this dialog, check the result before you try again.');
+    fill(cancel, 'Close anyway');
+  }
+
+  function say(message) {
+    fill(problem, message).hidden = false;
+  }
 
   async function run(event) {
     event.preventDefault();
@@ -99,9 +119,9 @@ export function confirm(title, text, action) {
       isDone = true;
       dialog.close();
     } catch (error) {
-      fill(problem, error.message);
-      problem.hidden = false;
-      submit.disabled = false;
+      say(error.message);
+      fill(cancel, 'Cancel');
+      submit.disabled = hasWarned = false;
     }
   }
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Auth.Stored;
 
 namespace ActorQuorum.Tests.StateMachine.Auth;
 
@@ -26,6 +27,27 @@ public sealed class AuthTokensTests
         var token = Issue();
         _issuer.Find(_fixture.State, token).ShouldBe(_fixture.GetCaller("alice"));
         _other.Find(_fixture.State, token).ShouldBe(_fixture.GetCaller("alice"));
+    }
+
+    [Fact]
+    public void A_logout_ends_only_the_tokens_of_that_user_which_asked_for_it()
+    {
+        var (ofProgram, ofPage, ofRoot) = (Issue(), IssueForPage("alice"), IssueForPage("root"));
+        _issuer.Find(_fixture.State, ofPage).ShouldNotBeNull();
+
+        _fixture.MustApply(new AuthChange { Kind = AuthChange.Types.Kind.LogOut, User = "alice" });
+
+        var restored = AuthState.From(StoredAuth.Parser.ParseFrom(_fixture.State.Encode()));
+        foreach (var member in new[] { _issuer, _other })
+        {
+            member.Find(restored, ofPage).ShouldBeNull();
+            member.Find(restored, ofPage["page.".Length..]).ShouldBeNull();
+            member.Find(restored, ofProgram).ShouldNotBeNull();
+            member.Find(restored, ofRoot).ShouldNotBeNull();
+            member.Find(restored, IssueForPage("alice")).ShouldNotBeNull();
+        }
+
+        string IssueForPage(string name) => _issuer.Issue(_fixture.State, _fixture.State.Users[name], endsAtLogout: true);
     }
 
     [Fact]

@@ -35,7 +35,6 @@ export function open(page, parameters) {
       !tag && element('p', null, element('button', {onclick: () => showSizes().catch(showProblem)}, 'Measure the size'), ' ', sizes),
       events));
   refresh();
-  addEventListener('user', refresh, {signal: closing.signal});
   return () => closing.abort();
 
   function refresh() {

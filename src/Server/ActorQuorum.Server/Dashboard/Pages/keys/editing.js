@@ -44,34 +44,38 @@ function valueField(value) {
   const rows = Math.min(18, Math.max(5, content?.text.split('\n').length ?? 0));
   const input = element('textarea', {value: content?.text ?? '', spellcheck: 'false', autocomplete: 'off', rows, disabled: !content});
   const other = element('div', {class: 'other', hidden: true});
+  const replace = element('input', {type: 'checkbox'});
   return {
     nodes: [
       element('label', {class: 'editor'}, content?.isHex ? 'Value (not text, shown as hexadecimal bytes)' : 'Value', input),
       !content && element('p', null, 'This value is not text, and too long to edit here. Use aq put or etcdctl.'),
+      content?.hasMixedLineEnds && element('p', {class: 'muted'}, 'This text has mixed line ends. If you change it, they all become LF.'),
       other,
     ],
+    mayReplace: () => replace.checked,
     read() {
       if (!content) throw new Error('This value cannot be edited here.');
       return content.read(input.value);
     },
     showOther(entry) {
-      other.hidden = !entry;
-      if (entry) fill(other, element('p', {class: 'muted'}, `Current value (revision ${entry.revision}):`), valueNode(entry.value));
+      other.hidden = replace.checked = false;
+      fill(other,
+        entry && [element('p', {class: 'muted'}, `Current value (revision ${entry.revision}):`), valueNode(entry.value)],
+        element('label', {class: 'choice'}, replace, entry ? 'Replace what is stored' : 'Create the key again'));
     },
   };
 }
 
-/** Returns a function that saves the field. After a conflict, the dialog shows the stored value, and saving again overwrites it. */
+/** Returns a function that saves the field. After a conflict, the dialog shows the stored value, and a check box permits replacing it. */
 function saver(known, keyOfForm, field) {
   let conflict = null;
   return async () => {
     const key = keyOfForm();
-    const {isSaved, entry} = await saveKey(key, field.read(), conflict?.key === key ? conflict.entry : known);
+    const {isSaved, entry} = await saveKey(key, field.read(), conflict?.key === key && field.mayReplace() ? conflict.entry : known);
     if (isSaved) return;
     conflict = {key, entry};
     field.showOther(entry);
-    throw new Error(!entry ? 'Someone else has deleted this key, so nothing was saved. Save again to create it.'
-      : known ? 'Someone else has changed this key, so nothing was saved. Save again to replace the other value.'
-      : 'This key already exists, so nothing was saved. Save again to replace the other value.');
+    const cause = !entry ? 'Someone else has deleted this key' : known ? 'Someone else has changed this key' : 'This key already exists';
+    throw new Error(`${cause}, so nothing was saved. To save your value anyway, tick the box above.`);
   };
 }

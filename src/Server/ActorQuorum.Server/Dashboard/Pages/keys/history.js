@@ -22,37 +22,51 @@ export function createKeyHistory(key, restore, signal) {
     element('summary', null, 'History'), versions, note, more);
   let current = null;
   let last = null;
+  let reading = new AbortController();
   return {
     node,
     start(entry) {
-      // If the list is open, add the replaced version at the top. At maxVersions, collapse and clear the list instead.
-      if (node.open && entry.created === current.created && versions.childElementCount < maxVersions)
-        versions.prepend(versionNode(current));
-      else [last, node.open] = [entry, false];
+      const replaced = current;
       current = entry;
-      if (last === entry) fill(versions);
+      const isNextVersion = entry.created === replaced?.created && entry.version === replaced.version + 1;
+      if (node.open && isNextVersion && versions.childElementCount < maxVersions) versions.prepend(versionNode(replaced));
+      else restart();
     },
   };
 
+  /** Lists the versions anew, because some were missed or the list has become too long. */
+  function restart() {
+    reading.abort();
+    last = current;
+    fill(versions);
+    fill(note);
+    if (node.open) readMore();
+  }
+
   async function readMore() {
+    reading.abort();
+    reading = new AbortController();
+    const stop = AbortSignal.any([signal, reading.signal]);
     more.hidden = true;
     try {
-      fill(note, await readStep());
+      fill(note, await readStep(stop));
       more.hidden = note.hasChildNodes();
     } catch (error) {
-      if (signal.aborted) return;
+      if (stop.aborted) return;
       fill(note, error.message);
       more.hidden = false;
     }
   }
 
   /** Reads a batch of versions. Returns a note if the history ends here, otherwise null. */
-  async function readStep() {
+  async function readStep(stop) {
     let bytes = 0;
     for (let count = 0; count < stepVersions && bytes < stepBytes; count++) {
       if (last.version === 1) return `Created at revision ${last.created}.`;
       try {
-        last = await readKey(key, Number(last.revision) - 1, signal);
+        const older = await readKey(key, Number(last.revision) - 1, stop);
+        stop.throwIfAborted();
+        last = older;
       } catch (error) {
         if (!isCompacted(error)) throw error;
         return 'Older versions were compacted.';

@@ -1,7 +1,7 @@
 // The table of keys and folders. Rows are updated in place, so that they do not jump around or lose focus.
 import {element, fill} from '../dom.js';
 import {mark} from '../live.js';
-import {pageAddress, nameNodes} from './names.js';
+import {nameNodes} from './names.js';
 import {preview} from './values.js';
 
 export const keysText = number => number === 1 ? '1 key' : `${number.toLocaleString('en')} keys`;
@@ -11,10 +11,10 @@ const goneFor = 1500;
 /**
  * Creates the table.
  * @param folder The folder that the rows are in.
- * @param keyAddress Returns the address that opens a key.
+ * @param addressOf Returns the address that opens a key or a folder.
  * @param open Called with the key that the user selects.
  */
-export function keyList(folder, keyAddress, open) {
+export function keyList(folder, addressOf, open) {
   const rows = new Map();
   const body = element('tbody', {onkeydown: moveFocus});
   const table = element('table', {class: 'keylist'},
@@ -40,10 +40,8 @@ export function keyList(folder, keyAddress, open) {
   function insert(entry) {
     const [value, number] = [element('td'), element('td', {class: 'number muted'})];
     const name = nameNodes(entry.key.slice(folder.length));
-    const link = entry.isFolder
-      ? element('a', {href: pageAddress('keys', {prefix: entry.key})}, name)
-      : element('a', {href: keyAddress(entry.key), onclick: event => openHere(event, entry.key)},
-        name.length === 0 ? '(empty name)' : name);
+    const link = element('a', {href: addressOf(entry), onclick: !entry.isFolder && (event => openHere(event, entry.key))},
+      entry.key === folder ? '(empty name)' : name);
     const node = element('tr', {'data-key': entry.key}, element('th', {scope: 'row'}, link), value, number);
     const row = {node, link, value, number};
     let next = null;
@@ -94,6 +92,16 @@ export function keyList(folder, keyAddress, open) {
       if (row.value.textContent === text) return;
       if (row.value.textContent) mark(row.node);
       fill(row.value, element('span', {class: 'muted'}, text));
+    },
+
+    /** Replaces the previews that are missing or older than these entries with a note. */
+    markUnread(entries) {
+      for (const entry of entries) {
+        const row = rows.get(entry.key);
+        if (entry.isFolder || !row || Number(row.revision) >= Number(entry.revision)) continue;
+        fill(row.value, element('span', {class: 'muted'}, 'Open the key to read its value'));
+        fill(row.number, entry.revision);
+      }
     },
 
     /** Shows exactly these entries. Returns the keys whose values are missing or old. */

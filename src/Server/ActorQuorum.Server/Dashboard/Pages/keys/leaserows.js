@@ -1,7 +1,7 @@
 // The rows of locks and leases, and the dialogs that revoke a lease.
 import {confirm, element, fill} from '../dom.js';
 import {leaseName} from './locks.js';
-import {pageAddress, parentFolders, nameNodes} from './names.js';
+import {folderOf, pageAddress, nameNodes} from './names.js';
 import {changeButton} from './quorum.js';
 import {ask} from './store.js';
 import {preview} from './values.js';
@@ -75,7 +75,7 @@ function keyLinks(keys) {
   ];
 }
 
-const keyLink = key => element('a', {href: pageAddress('keys', {prefix: parentFolders(key).at(-1), key})}, nameNodes(key));
+const keyLink = key => element('a', {href: pageAddress('keys', {prefix: folderOf(key), key})}, nameNodes(key));
 
 /** Creates a table cell. On narrow screens, `title` is shown as its label. */
 const cell = (title, ...content) => element('td', {'data-title': title}, element('div', null, content));

@@ -32,6 +32,9 @@ export function parentFolders(key) {
   return folders;
 }
 
+/** Returns the innermost folder that contains a key or a prefix, or '' if there is none. */
+export const folderOf = key => parentFolders(key).at(-1) ?? '';
+
 /** Encodes a key as a URL parameter: as text if possible, otherwise in hexadecimal with the prefix 0x. */
 export function toParameter(key) {
   const text = keyText(key);
@@ -45,9 +48,9 @@ export function fromParameter(text) {
     : toKey(text ?? '');
 }
 
-/** The address of a page with these keys as parameters. */
+/** The address of a page with these keys as parameters. A list of keys repeats its parameter. */
 export function pageAddress(page, keys) {
-  const given = Object.entries(keys).filter(([, key]) => key).map(([name, key]) => [name, toParameter(key)]);
+  const given = Object.entries(keys).flatMap(([name, value]) => [value].flat().filter(Boolean).map(key => [name, toParameter(key)]));
   return `#/${page}${given.length ? `?${new URLSearchParams(given)}` : ''}`;
 }
 

@@ -1,7 +1,7 @@
 // After a permission error, shows which keys the user may read.
 import {call, user} from '../api.js';
 import {element} from '../dom.js';
-import {pageAddress, prefixEnd, nameNodes} from './names.js';
+import {folderOf, pageAddress, parentFolders, prefixEnd, nameNodes} from './names.js';
 
 /** Renders links to the keys that the user may read. Returns null if the permissions cannot be loaded. */
 export async function readableRanges() {
@@ -18,6 +18,9 @@ export async function readableRanges() {
 }
 
 function createLink(key, end) {
-  const isPrefix = end === prefixEnd(key);
-  return element('a', {href: pageAddress('keys', isPrefix ? {prefix: key} : {prefix: key, key})}, nameNodes(key), isPrefix && '…');
+  const link = (keys, ...text) => element('a', {href: pageAddress('keys', keys)}, nameNodes(key), text);
+  if (end === '') return link({prefix: folderOf(key), first: key, end: `${key}\0`, key});
+  if (end === prefixEnd(key)) return link({prefix: key}, '…');
+  const prefix = parentFolders(key).findLast(folder => end.startsWith(folder));
+  return link({prefix, first: key, end}, end === '\0' ? ' and all later keys' : [' up to ', nameNodes(end)]);
 }

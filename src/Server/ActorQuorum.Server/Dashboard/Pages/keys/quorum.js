@@ -1,6 +1,7 @@
 // Disables the buttons that change keys or leases while the node has no quorum.
-import {ApiError, callWithoutLogin, unauthenticated, userMissing} from '../api.js';
+import {ApiError, callWithoutLogin} from '../api.js';
 import {element} from '../dom.js';
+import {unauthenticated, userMissing} from '../errors.js';
 import {repeat} from '../live.js';
 
 const periodSeconds = 2;
@@ -26,8 +27,9 @@ export function followQuorum(signal) {
   const notice = element('p', {class: 'card warning no-quorum', role: 'status'},
     'This node is not responding, or has no contact with a majority of the cluster. '
     + 'This page is showing the last known state and is read-only.');
+  const needsLogin = new AbortController();
   show(true);
-  follow();
+  repeat(turn, AbortSignal.any([signal, needsLogin.signal]));
   return notice;
 
   /** @param {boolean} value */
@@ -36,25 +38,20 @@ export function followQuorum(signal) {
     for (const button of document.querySelectorAll('[data-change]')) button.toggleAttribute('disabled', !value);
   }
 
-  function follow() {
-    const loggedOut = new AbortController();
-    repeat(async (/** @type {AbortSignal} */ turn) => {
-      try {
-        const status = await callWithoutLogin('v3/maintenance/status', {}, AbortSignal.any([turn, AbortSignal.timeout(timeoutMs)]));
-        show(Boolean(status.leader));
-      } catch (error) {
-        if (turn.aborted) throw error;
+  /** @param {AbortSignal} stop */
+  async function turn(stop) {
+    try {
+      const status = await callWithoutLogin('v3/maintenance/status', {}, AbortSignal.any([stop, AbortSignal.timeout(timeoutMs)]));
+      show(Boolean(status.leader));
+    } catch (error) {
+      if (stop.aborted) throw error;
 
-        // A refusal says nothing about the quorum. The page's own calls ask for a login.
-        const code = error instanceof ApiError ? error.code : 0;
-        show(code !== 0 && code !== unavailable);
-        if (code === unauthenticated || code === userMissing) {
-          loggedOut.abort();
-          addEventListener('user', follow, {once: true, signal});
-        }
-      }
+      // A refusal says nothing about the quorum. The page's own calls ask for a login, which opens the page again.
+      const code = error instanceof ApiError ? error.code : 0;
+      show(code !== 0 && code !== unavailable);
+      if (code === unauthenticated || code === userMissing) needsLogin.abort();
+    }
 
-      return loggedOut.signal.aborted ? 0 : periodSeconds;
-    }, AbortSignal.any([signal, loggedOut.signal]));
+    return needsLogin.signal.aborted ? 0 : periodSeconds;
   }
 }

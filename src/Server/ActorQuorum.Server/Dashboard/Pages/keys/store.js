@@ -1,7 +1,7 @@
 // Reads and changes keys through the node's gateway. Keys are strings of bytes (see names.js), values are base64.
 import {call} from '../api.js';
 import {explain} from '../errors.js';
-import {prefixEnd, folderBelow, parentFolders} from './names.js';
+import {prefixEnd, folderBelow, folderOf} from './names.js';
 
 const pageSize = 200;
 const maxRequests = 20;
@@ -21,15 +21,24 @@ export async function ask(path, body, signal) {
 }
 
 /**
+ * Returns the range of the keys with a prefix, as [start, end].
+ * @param bounds {first, end}: further limits of the range. Either can be ''.
+ */
+export function rangeOf(prefix, bounds) {
+  const ends = [prefixEnd(prefix), bounds.end].filter(end => end && end !== '\0').sort();
+  return [[prefix, bounds.first, '\0'].sort().at(-1), ends[0] ?? '\0'];
+}
+
+/**
  * Reads a page of the keys and folders directly below a prefix. Skipping a folder's contents costs at most one request, however many
  * keys it has. The reads are serializable, so they also work without a leader.
  * @param from Where the page begins, or '' for the first page.
  * @returns {entries, next, revision}: next is where the next page begins, or null.
  */
-export async function readPage(prefix, from, signal) {
+export async function readPage(prefix, bounds, from, signal) {
   const entries = [];
-  const [parent, end] = [parentFolders(prefix).at(-1) ?? '', prefixEnd(prefix)];
-  let start = from || prefix || '\0';
+  const [parent, [first, end]] = [folderOf(prefix), rangeOf(prefix, bounds)];
+  let start = from || first;
   let revision;
   for (let request = 0; request < maxRequests && entries.length < pageSize; request++) {
     const answer = await ask('v3/kv/range', {
@@ -46,18 +55,18 @@ export async function readPage(prefix, from, signal) {
     if (!answer.more) return {entries, next: null, revision};
     const last = entries.at(-1);
     start = last.isFolder ? prefixEnd(last.key) : `${last.key}\0`;
-    if (start === end) return {entries, next: null, revision};
+    if (start === '\0' || (end !== '\0' && start >= end)) return {entries, next: null, revision};
   }
 
   return {entries, next: start, revision};
 }
 
 /** Counts the keys with each prefix. Calls back with the prefix and the number. */
-export async function countKeys(prefixes, onCount, signal) {
+export async function countKeys(prefixes, bounds, onCount, signal) {
   for (let at = 0; at < prefixes.length; at += batchSize) {
     const batch = prefixes.slice(at, at + batchSize);
-    const answers = await readTogether(
-      batch.map(prefix => ({key: btoa(prefix || '\0'), range_end: btoa(prefixEnd(prefix)), count_only: true})), signal);
+    const ranges = batch.map(prefix => rangeOf(prefix, bounds));
+    const answers = await readTogether(ranges.map(([start, end]) => ({key: btoa(start), range_end: btoa(end), count_only: true})), signal);
     answers.forEach((answer, index) => onCount(batch[index], Number(answer.count ?? 0)));
   }
 }
@@ -78,9 +87,12 @@ export async function readValues(keys, onEntry, signal) {
 }
 
 /** Reads a key, or its version at an older revision. Returns null if it does not exist. */
-export async function readKey(key, revision, signal) {
+export const readKey = async (key, revision, signal) => (await readWithRevision(key, revision, signal)).entry;
+
+/** Like `readKey`, but returns {entry, revision}, with the store's current revision. */
+export async function readWithRevision(key, revision, signal) {
   const answer = await ask('v3/kv/range', {key: btoa(key), revision, serializable: true}, signal);
-  return answer.kvs ? toEntry(answer.kvs[0]) : null;
+  return {entry: answer.kvs ? toEntry(answer.kvs[0]) : null, revision: answer.header.revision};
 }
 
 /**

@@ -16,6 +16,7 @@ export const sizeText = bytes => bytes === 1 ? '1 byte' : `${bytes.toLocaleStrin
 
 /** Renders the first bytes of a value as a one-line preview. */
 export function preview(value) {
+  if (value === '') return element('span', {class: 'muted'}, '(empty)');
   const bytes = decodePrefix(value, previewBytes);
   const text = decodeText(bytes);
   return text === null
@@ -42,16 +43,18 @@ function storedNode(value, size) {
 }
 
 /**
- * Prepares a value for editing in a text area. `read` converts the edited text back to base64. It also restores CRLF line endings,
- * which a text area converts to LF.
- * @returns {text, isHex, read}, or null if the value cannot be edited.
+ * Prepares a value for editing in a text area. `read` converts the edited text back to base64. It also restores the line ends, which
+ * a text area converts to LF. Mixed line ends are kept only if the text is unchanged.
+ * @returns {text, isHex, hasMixedLineEnds, read}, or null if the value cannot be edited.
  */
 export function editable(value) {
   const bytes = fromBase64(value);
   const text = decodeText(bytes);
-  const ends = new Set(text?.match(/\r\n|\r|\n/g));
-  if (text !== null && ends.size < 2 && !ends.has('\r')) {
-    return {text, isHex: false, read: typed => toBase64(ends.has('\r\n') ? typed.replace(/\n/g, '\r\n') : typed)};
+  if (text !== null) {
+    const ends = [...new Set(text.match(/\r\n|\r|\n/g))];
+    const shown = text.replace(/\r\n?/g, '\n');
+    const read = typed => typed === shown ? value : toBase64(ends.length === 1 ? typed.replaceAll('\n', ends[0]) : typed);
+    return {text: shown, isHex: false, hasMixedLineEnds: ends.length > 1, read};
   }
 
   return bytes.length > maxEditableHex ? null : {text: toHex(bytes).replace(/(..)(?=.)/g, '$1 '), isHex: true, read: fromHex};

@@ -26,6 +26,9 @@ export function createPlayer(run, isShown, onMove) {
 
   function tick(now) {
     frame = 0;
+
+    // A frame's timestamp is the time at which the frame began, which can precede a call of redraw.
+    now = Math.max(now, last);
     const elapsed = Math.min(now - last, 100);
     last = now;
     if (glide) slide(now);
