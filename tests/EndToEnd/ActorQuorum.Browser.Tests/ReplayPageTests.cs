@@ -60,12 +60,14 @@ public sealed partial class ReplayPageTests(Browser browser)
         await using var cluster = await WebCluster.StartAsync(1);
         var page = await browser.OpenAsync(cluster.GetPageUrl("n1", "replay"), page => page.AddInitScriptAsync("""
             const request = requestAnimationFrame;
-            window.requestAnimationFrame = callback => request(now => callback(now - 50));
+            window.requestAnimationFrame = callback => request(now => callback(now - 200));
             """));
         await page.GetByRole(AriaRole.Link, new() { Name = "The leader crashes" }).ClickAsync();
         await page.GetByText("All nodes have the same log").WaitForAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "Play" }).ClickAsync();
         await page.GetByText("The new entry is on its way").WaitForAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Play" }).ClickAsync();
+        await page.GetByText("n1 crashes before it can answer").WaitForAsync();
     }
 
     [SkippableFact]
