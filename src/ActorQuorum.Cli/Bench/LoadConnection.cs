@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
-using System.Globalization;
 using System.Net.Sockets;
 
 namespace ActorQuorum.Cli.Bench;
@@ -136,7 +135,11 @@ internal sealed partial class LoadConnection
             throw;
         }
 
-        (_inputLength, _lastStreamId, _receivedBytes, _connectionWindow, _streamWindow) = (0, -1, 0, DefaultWindow, DefaultWindow);
+        _inputLength = 0;
+        _lastStreamId = -1;
+        _receivedBytes = 0;
+        _connectionWindow = DefaultWindow;
+        _streamWindow = DefaultWindow;
         _output.Clear();
         _output.WriteRaw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
 
@@ -232,8 +235,7 @@ internal sealed partial class LoadConnection
         if (status != 0)
         {
             _hasFailed = true;
-            Counts.RecordFailure(
-                $"{_target.Address}: {message ?? string.Create(CultureInfo.InvariantCulture, $"gRPC status {status}")}", 1);
+            Counts.RecordFailure($"{_target.Address}: {message ?? $"gRPC status {status}"}", 1);
         }
 
         // A response that is shorter than a value means that the key was not found.

@@ -59,7 +59,7 @@ internal sealed class ClusterFiles
         if (tls && options.Server.Tls is null) throw Mismatch("no TLS", "no --tls");
         if (nodes is { } requestedCount && requestedCount != members.Count)
             throw Mismatch($"{members.Count} nodes", $"--nodes {members.Count}");
-        if (basePort is { } port && Plan(members.Count, new PortPlan(port)) is var planned && !planned.SequenceEqual(members))
+        if (basePort is { } port && !Plan(members.Count, new PortPlan(port)).SequenceEqual(members))
             throw Mismatch($"other ports ({members[0].ClientAddress}, ...)", "no --base-port");
         return members;
     }
@@ -84,7 +84,6 @@ internal sealed class ClusterFiles
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"cannot write the cluster's files to {_directory}: {e.Message.TrimEnd('.')}. Choose another directory with --data-dir.",
                 e);
         }
@@ -113,8 +112,8 @@ internal sealed class ClusterFiles
     private string NodeConfig(string name)
     {
         var data = Path.Combine(_directory, name)
-            .Replace("\\", "\\\\", StringComparison.Ordinal)
-            .Replace("\"", "\\\"", StringComparison.Ordinal);
+            .Replace("\\", "\\\\")
+            .Replace("\"", "\\\"");
         return $"include \"cluster.conf\"\nactorquorum.node {{ name = {name}, data-dir = \"{data}\" }}\n";
     }
 

@@ -24,7 +24,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
     {
         var given = await Task.WhenAll(etcd.Endpoints.Select(endpoint => ContactAsync(endpoint.Address, endpoint)));
         if (given.All(contact => contact.Status is null) && given.Any(contact => EtcdErrors.NeedsLogin(contact.Failure)))
-            throw new CommandFailedException(ExitCode.Failed, EtcdClient.NoUserAdvice);
+            throw new CommandFailedException(EtcdClient.NoUserAdvice);
         List<Endpoint> opened = [];
         try
         {
@@ -112,7 +112,8 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
         if (contact is not { Status: not null, Endpoint: { } endpoint }) return member;
         try
         {
-            var (sentAt, started) = (DateTimeOffset.UtcNow, Stopwatch.GetTimestamp());
+            var sentAt = DateTimeOffset.UtcNow;
+            var started = Stopwatch.GetTimestamp();
             var status = await GetStatusAsync(endpoint, new() { Examine = true });
             var halfTrip = Stopwatch.GetElapsedTime(started) / 2;
             return member with

@@ -8,7 +8,7 @@ namespace ActorQuorum.Cli.Invocation;
 /// The command-line options that supply a node's settings: <c>--config</c>, <c>--name</c> and <c>--set</c>. Environment variables override
 /// the files, and <c>--set</c> overrides both.
 /// </summary>
-internal sealed class ConfigurationOptions
+internal sealed class ConfigurationOptions : IOptionGroup
 {
     private readonly Option<string[]> _files = new("--config", "-c")
     {
@@ -29,16 +29,11 @@ internal sealed class ConfigurationOptions
 
     public ConfigurationOptions() => _settings.Validators.Add(result =>
     {
-        if (result.Tokens.Any(token => token.Value.IndexOf('=', StringComparison.Ordinal) < 1))
+        if (result.Tokens.Any(token => token.Value.IndexOf('=') < 1))
             result.AddError("--set needs KEY=VALUE, such as election.timeout=1s.");
     });
 
-    public void AddTo(Command command)
-    {
-        command.Add(_files);
-        command.Add(_name);
-        command.Add(_settings);
-    }
+    public IEnumerable<Symbol> Symbols => [_files, _name, _settings];
 
     /// <summary>Whether the command line has a file or a setting.</summary>
     public bool IsGiven(ParseResult parsed) => parsed.GetValue(_files) is [_, ..] || parsed.GetValue(_settings) is [_, ..];
@@ -75,13 +70,15 @@ internal sealed class ConfigurationOptions
     /// <exception cref="ConfigurationException">A source is invalid.</exception>
     public NodeOptions Load(ParseResult parsed) => HasSource(parsed)
         ? NodeOptionsReader.Load(GetSources(parsed))
-        : throw new CommandFailedException(
-            ExitCode.Usage,
+        : throw CommandFailedException.Usage(
             $"there is no configuration: pass --config FILE, or set environment variables such as {EnvironmentSettings.Prefix}NODE__NAME, "
             + "with two underscores between the parts.");
 
-    private static string HidePassword(string word) =>
-        word.Split('=')[0] is var key && key.Contains("password", StringComparison.OrdinalIgnoreCase) ? $"{key}=PASSWORD" : word;
+    private static string HidePassword(string word)
+    {
+        var key = word.Split('=')[0];
+        return key.Contains("password", StringComparison.OrdinalIgnoreCase) ? $"{key}=PASSWORD" : word;
+    }
 
     private static Setting ToSetting(string word)
     {

@@ -6,7 +6,7 @@ using Google.Protobuf;
 namespace ActorQuorum.Cli.Keys;
 
 /// <summary>The arguments and options of <c>put</c>, also used in transactions.</summary>
-internal sealed class PutSyntax
+internal sealed class PutSyntax : IOptionGroup
 {
     private const string StandardInput = "-";
 
@@ -29,16 +29,7 @@ internal sealed class PutSyntax
     private readonly Option<long?> _lease = LeaseSyntax.Option("--lease", "Attach the key to this lease, so that both expire together.");
     private readonly Option<bool> _ignoreLease = new("--ignore-lease") { Description = "Keep the key's current lease." };
 
-    public void AddTo(Command command)
-    {
-        command.Add(_key);
-        command.Add(_value);
-        command.Add(_file);
-        command.Add(_previous);
-        command.Add(_ignoreValue);
-        command.Add(_lease);
-        command.Add(_ignoreLease);
-    }
+    public IEnumerable<Symbol> Symbols => [_key, _value, _file, _previous, _ignoreValue, _lease, _ignoreLease];
 
     public PutRequest Read(ParseResult parsed, Keyspace keys)
     {
@@ -60,9 +51,9 @@ internal sealed class PutSyntax
         ({ } text, null, false) => ByteString.CopyFromUtf8(text),
         (null, { } path, false) => Content(path),
         (null, null, true) => ByteString.Empty,
-        (null, null, false) => throw new CommandFailedException(
-            ExitCode.Usage, "put needs a VALUE, or --file with the name of a file (- for standard input)."),
-        _ => throw new CommandFailedException(ExitCode.Usage, "use only one of VALUE, --file and --ignore-value."),
+        (null, null, false) => throw CommandFailedException.Usage(
+            "put needs a VALUE, or --file with the name of a file (- for standard input)."),
+        _ => throw CommandFailedException.Usage("use only one of VALUE, --file and --ignore-value."),
     };
 
     private static ByteString Content(string path)
@@ -82,7 +73,7 @@ internal sealed class PutSyntax
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Usage, $"cannot read the value from {path}: {e.Message}", e);
+            throw CommandFailedException.Usage($"cannot read the value from {path}: {e.Message}", e);
         }
     }
 }

@@ -39,7 +39,7 @@ internal static partial class Supervisor
         using var signals = new SignalForwarder(isForeground: false);
         try
         {
-            if (lease.IsAtRisk) throw new CommandFailedException(ExitCode.Failed, $"did not run {command[0]}: the lock was not renewed");
+            if (lease.IsAtRisk) throw new CommandFailedException($"did not run {command[0]}: the lock was not renewed");
             using var process = signals.Start(new(command[0], command[1..]));
             return await SuperviseAsync(process, lease, signals);
         }
@@ -80,7 +80,8 @@ internal static partial class Supervisor
         {
             while (!exited.IsCompleted)
             {
-                var (changed, remaining) = (lease.Changed, getRemaining());
+                var changed = lease.Changed;
+                var remaining = getRemaining();
                 if (remaining <= TimeSpan.Zero) return false;
                 using var timeout = new CancellationTokenSource(remaining);
                 await Task.WhenAny(exited, changed, Task.Delay(Timeout.Infinite, timeout.Token));

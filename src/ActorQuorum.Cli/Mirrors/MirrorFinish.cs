@@ -36,7 +36,6 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
         if (await source.HasAuthenticationAsync() && !await target.HasAuthenticationAsync())
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 "not verified: the source has authentication, but the target lets everyone in, and the mirror does not copy users. "
                 + "Add the users to the target, enable authentication, and run this command again with --to-user.");
         }
@@ -78,7 +77,6 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
         if (leaseRecords.WasMissing)
         {
             throw new CommandFailedException(
-                ExitCode.Failed,
                 $"{state.Path}.leases is missing, so no key would get its lease, and none would expire. "
                 + "To finish anyway, create it as an empty file, and delete those keys yourself.");
         }
@@ -95,7 +93,8 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
         Console.WriteLine(wasComplete
             ? $"The target has all changes up to revision {state.Revision} of the source. Later ones can be missing, or applied in part."
             : $"The mirror was comparing all keys with revision {state.Revision} of the source. Any key can be missing or out of date.");
-        if (leaseRecords.Count - _leasedKeys is > 0 and var missingKeys)
+        var missingKeys = leaseRecords.Count - _leasedKeys;
+        if (missingKeys > 0)
             Console.WriteLine(
                 $"Leased keys missing in the target: {missingKeys}. Their leases may have expired during an earlier attempt.");
         Console.WriteLine("Leases without keys were not copied, so their clients must grant new ones.");
@@ -177,7 +176,7 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
         _renewedAt[id] = Stopwatch.GetTimestamp();
         if (await target.TryRenewAsync(id)) return;
         throw new CommandFailedException(
-            ExitCode.Failed, $"not finished: the lease {id:x} has ended in the target, which deleted its keys. Run this command again.");
+            $"not finished: the lease {id:x} has ended in the target, which deleted its keys. Run this command again.");
     });
 
     private void ReportEnd()

@@ -37,9 +37,15 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
     public static EventRecord Decode(KeyValue entry)
     {
         var reader = new PackedReader(entry);
-        var (epoch, longId, events) = ((int)reader.Number(), reader.Text(), new StoredEvent[reader.Count()]);
-        var (sequenceNr, timestamp, serializerId) = (0L, 0L, 0);
-        var (writerGuid, manifest, serializerManifest) = ("", "", "");
+        var epoch = (int)reader.Number();
+        var longId = reader.Text();
+        var events = new StoredEvent[reader.Count()];
+        var sequenceNr = 0L;
+        var timestamp = 0L;
+        var serializerId = 0;
+        var writerGuid = "";
+        var manifest = "";
+        var serializerManifest = "";
         string[] tags = [];
         for (var i = 0; i < events.Length; i++)
         {
@@ -49,9 +55,12 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
             // The flag that new metadata follows.
             if (reader.Number() != 0)
             {
-                (writerGuid, manifest) = (reader.Text(), reader.Text());
-                (serializerId, serializerManifest) = ((int)reader.Number(), reader.Text());
-                tags = reader.Count() is var count and > 0 ? new string[count] : [];
+                writerGuid = reader.Text();
+                manifest = reader.Text();
+                serializerId = (int)reader.Number();
+                serializerManifest = reader.Text();
+                var tagCount = reader.Count();
+                tags = tagCount > 0 ? new string[tagCount] : [];
                 for (var j = 0; j < tags.Length; j++) tags[j] = reader.Text();
             }
 
@@ -68,25 +77,27 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
     {
         writer.Number(Epoch).Text(LongId).Number(Events.Count);
         StoredEvent? previous = null;
-        foreach (var next in Events)
+        foreach (var stored in Events)
         {
-            var hasSameMetadata = previous is not null && next.HasSameMetadata(previous);
-            writer.Number(next.SequenceNr - (previous?.SequenceNr ?? 0)).Number(next.Timestamp - (previous?.Timestamp ?? 0));
+            var hasSameMetadata = previous is not null && stored.HasSameMetadata(previous);
+            writer.Number(stored.SequenceNr - (previous?.SequenceNr ?? 0)).Number(stored.Timestamp - (previous?.Timestamp ?? 0));
             writer.Number(hasSameMetadata ? 0 : 1);
             if (!hasSameMetadata)
             {
-                writer.Text(next.WriterGuid).Text(next.Manifest).Number((uint)next.Payload.SerializerId).Text(next.Payload.Manifest);
-                writer.Number(next.Tags.Length);
-                foreach (var tag in next.Tags) writer.Text(tag);
+                writer.Text(stored.WriterGuid).Text(stored.Manifest).Number((uint)stored.Payload.SerializerId)
+                    .Text(stored.Payload.Manifest);
+                writer.Number(stored.Tags.Length);
+                foreach (var tag in stored.Tags) writer.Text(tag);
             }
 
-            writer.Bytes(next.Payload.Bytes);
-            previous = next;
+            writer.Bytes(stored.Payload.Bytes);
+            previous = stored;
         }
 
         return writer;
     }
 
     /// <summary>Returns the distinct tags of all events.</summary>
-    public IReadOnlyCollection<string> GetTags() => Events is [var only] ? only.Tags : [.. Events.SelectMany(next => next.Tags).Distinct()];
+    public IReadOnlyCollection<string> GetTags() =>
+        Events is [var only] ? only.Tags : [.. Events.SelectMany(stored => stored.Tags).Distinct()];
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
@@ -11,7 +12,6 @@ internal static class HealthCommand
 {
     public static Command Build()
     {
-        var client = new ClientOptions(OutputFormat.Simple);
         var live = new Option<bool>("--live") { Description = "Check only liveness, which does not require a quorum." };
         var ready = new Option<bool>("--ready")
         {
@@ -27,37 +27,34 @@ internal static class HealthCommand
         {
             live, ready,
         };
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
-            using var etcd = client.Connect(parsed);
             var isLive = parsed.GetValue(live);
             var needsWrites = !isLive && !parsed.GetValue(ready);
-            var results = await Task.WhenAll(etcd.Endpoints.Select(async endpoint =>
+            var results = await Task.WhenAll(client.Etcd.Endpoints.Select(async endpoint =>
             {
-                var health = await NodeHealthResult.CheckAsync(endpoint, isLive, client.Timeout(parsed));
+                var health = await NodeHealthResult.CheckAsync(endpoint, isLive, client.Timeout);
                 return new Result(
                     endpoint.Address, needsWrites ? health with { Failure = health.Failure ?? health.WriteRejection } : health);
             }));
-            Print(results, isLive ? "live" : "ready", client.Format(parsed));
+            Print(results, isLive ? "live" : "ready", client.Format);
 
             // Every failure exits with 1, because Docker reserves the other exit codes of a health check.
             return Array.TrueForAll(results, result => result.Health.Failure is null) ? ExitCode.Ok : ExitCode.Failed;
         });
-        return command;
     }
 
     private static void Print(Result[] results, string state, OutputFormat format)
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => json.WriteObjects(results, result =>
+            JsonOutput.Print(results, result =>
             {
-                json.WriteString("endpoint", result.Address);
-                json.WriteBoolean("health", result.Health.Failure is null);
-                if (result.Health.Failure is { } failure) json.WriteString("error", failure);
-                if (result.Health.Problems.Count > 0) json.WriteStrings("problems", result.Health.Problems);
-            }));
+                var json = new JsonObject { ["endpoint"] = result.Address, ["health"] = result.Health.Failure is null };
+                if (result.Health.Failure is { } failure) json["error"] = failure;
+                if (result.Health.Problems.Count > 0) json["problems"] = result.Health.Problems.ToJson();
+                return json;
+            });
             return;
         }
 
@@ -79,7 +76,7 @@ internal static class HealthCommand
 
         // Print each problem once, because several members can report the same one. Skip problems that a failure above already quotes.
         foreach (var problem in results.SelectMany(result => result.Health.Problems).Distinct())
-            if (!results.Any(result => result.Health.Failure?.Contains(problem, StringComparison.Ordinal) == true))
+            if (!results.Any(result => result.Health.Failure?.Contains(problem) == true))
                 TerminalText.WriteLine(problem);
     }
 

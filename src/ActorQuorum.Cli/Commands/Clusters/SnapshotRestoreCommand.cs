@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
@@ -57,12 +56,11 @@ internal sealed class SnapshotRestoreCommand
 
     private static void Warn(string warning) => Console.Error.WriteLine($"WARNING. {warning}");
 
-    private static void Print(FormattableString text) => Console.WriteLine(text.ToString(CultureInfo.InvariantCulture));
-
     private static void PrintInitialMembers(NodeOptions options, IdentityFile identity)
     {
         var names = string.Join(", ", options.Members.Select(member => member.Name).Order(StringComparer.Ordinal));
-        Print($"The new cluster is named {options.ClusterName}, and has the ID {identity.ClusterId:x16}. Its members are: {names}.");
+        Console.WriteLine(
+            $"The new cluster is named {options.ClusterName}, and has the ID {identity.ClusterId:x16}. Its members are: {names}.");
         Console.WriteLine(options.Members.Count == 1
             ? "Start the node with the same name and cluster name."
             : "Restore the same file with the same options on every member, and check that each prints this ID.\n"
@@ -81,20 +79,18 @@ internal sealed class SnapshotRestoreCommand
             "aq snapshot restore backup.snap -c config/n1.conf --all-members",
             "aq snapshot restore etcd.db --name a --data-dir data/a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380")
         {
-            _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck,
+            _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck, _intent, _configuration, _etcd,
         };
-        _intent.AddTo(command);
-        _configuration.AddTo(command);
-        _etcd.AddTo(command);
         command.SetAction(parsed => OfflineNode.Run(() => Restore(parsed)));
         return command;
     }
 
     private NodeOptions LoadOptions(ParseResult parsed)
     {
-        var (flag, sources) = (_etcd.FindGiven(parsed), _configuration.GetSources(parsed));
+        var flag = _etcd.FindGiven(parsed);
+        var sources = _configuration.GetSources(parsed);
         if (flag is not null && sources.Files.Count > 0)
-            throw new CommandFailedException(ExitCode.Usage, $"{flag} and --config both describe the cluster. Use only one of them.");
+            throw CommandFailedException.Usage($"{flag} and --config both describe the cluster. Use only one of them.");
         var isConfigured = IsConfigured(parsed);
         var options = isConfigured ? _configuration.Load(parsed) : _etcd.ToOptions(parsed, sources);
         foreach (var warning in options.Warnings) ErrorLine.Write(warning);
@@ -106,13 +102,14 @@ internal sealed class SnapshotRestoreCommand
 
     private int Restore(ParseResult parsed)
     {
-        var (path, configured) = (parsed.GetRequiredValue(_file), LoadOptions(parsed));
+        var path = parsed.GetRequiredValue(_file);
+        var configured = LoadOptions(parsed);
         var options = parsed.GetValue(_directory) is { Length: > 0 } directory ? configured with { DataDirectory = directory } : configured;
         if (OperatingSystem.IsWindows() && WindowsNames.FindProblem(options.DataDirectory) is { } problem)
-            throw new CommandFailedException(ExitCode.Usage, $"{options.DataDirectory} {problem}.");
+            throw CommandFailedException.Usage($"{options.DataDirectory} {problem}.");
         var change = new RevisionChange(parsed.GetValue(_bump), parsed.GetValue(_markCompacted));
         if (change.Bump is < 0 or > RevisionChange.MaxBump)
-            throw new CommandFailedException(ExitCode.Usage, $"{_bump.Name} must be between 0 and {RevisionChange.MaxBump}.");
+            throw CommandFailedException.Usage($"{_bump.Name} must be between 0 and {RevisionChange.MaxBump}.");
         var restore = new SnapshotRestore(new LocalFileSystem(), options, OfflineNode.NewIncarnation)
         {
             Change = change, Intent = _intent.GetValue(parsed),
@@ -144,8 +141,12 @@ internal sealed class SnapshotRestoreCommand
     }
 
     /// <summary>Whether an ActorQuorum configuration describes the new cluster, rather than etcdutl's flags or their defaults.</summary>
-    private bool IsConfigured(ParseResult parsed) => _etcd.FindGiven(parsed) is null
-        && _configuration.GetSources(parsed) is var sources && (sources.Files.Count > 0 || EtcdRestoreFlags.NamesNodeOrCluster(sources));
+    private bool IsConfigured(ParseResult parsed)
+    {
+        if (_etcd.FindGiven(parsed) is not null) return false;
+        var sources = _configuration.GetSources(parsed);
+        return sources.Files.Count > 0 || EtcdRestoreFlags.NamesNodeOrCluster(sources);
+    }
 
     private void PrintStartCommand(ParseResult parsed, NodeOptions options)
     {
@@ -171,7 +172,7 @@ internal sealed class SnapshotRestoreCommand
                 + "limit.");
         }
 
-        Print($"""
+        Console.WriteLine($"""
             Restored {options.Name} to {options.DataDirectory} from an etcd snapshot at revision {view.Revision}.
             Keys: {view.Keys.Live}. Leases: {view.Keys.Leases.Count}. Users: {view.Auth.Users.Count}. Roles: {view.Auth.Roles.Count}.
             Authentication is {(view.Auth.IsEnabled ? "enabled" : "disabled")}.
@@ -195,7 +196,7 @@ internal sealed class SnapshotRestoreCommand
         var (header, identity) = restore.RestoreAlone(file, path, OfflineNode.NewClusterId, now);
         OfflineNode.WarnAboutClock(new(now, header.Created));
         PrintOrigin(options, header);
-        Print($"""
+        Console.WriteLine($"""
             It is now a single-node cluster with ID {identity.ClusterId:x16}, and cannot communicate with nodes of the old cluster.
             {RevisionBumpNotice}
             Restore only this member: without --all-members, every restore creates a separate cluster.
@@ -207,6 +208,7 @@ internal sealed class SnapshotRestoreCommand
     {
         // Print the absolute path, because a node that runs as a service has a different working directory.
         var directory = Path.GetFullPath(options.DataDirectory);
-        Print($"Restored {options.Name} to {directory} from the snapshot of cluster {header.ClusterId:x16}, up to entry {header.Index}.");
+        Console.WriteLine(
+            $"Restored {options.Name} to {directory} from the snapshot of cluster {header.ClusterId:x16}, up to entry {header.Index}.");
     }
 }

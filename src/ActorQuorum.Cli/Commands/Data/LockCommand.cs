@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Locks;
@@ -21,7 +20,8 @@ internal static class LockCommand
             Description = "The command to run while the lock is held. Put it after --.", Arity = ArgumentArity.ZeroOrMore,
         };
         var wait = new DurationOption("--wait", "How long to wait for the lock", Timeout.InfiniteTimeSpan);
-        var (session, namespaceOption, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var session = new SessionOptions();
+        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "lock",
             "Runs a command while holding a distributed lock. Without a command, aq prints the lock's key and holder, and holds the lock "
@@ -30,15 +30,13 @@ internal static class LockCommand
             "aq lock backup --wait 1s -- ./backup.sh",
             "aq lock backup")
         {
-            name, commandArgument, wait,
+            name, commandArgument, wait, session, namespaceOption,
         };
-        session.AddTo(command);
-        namespaceOption.AddTo(command);
-        client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        return command.WithClient(async (parsed, client) =>
         {
-            var (keys, lockName) = (namespaceOption.GetValue(parsed), parsed.GetRequiredValue(name));
-            await using var lockSession = session.Create(parsed, client, $"the lock {lockName}");
+            var keys = namespaceOption.GetValue(parsed);
+            var lockName = parsed.GetRequiredValue(name);
+            await using var lockSession = session.Create(parsed, client.Options, $"the lock {lockName}");
             var key = await lockSession.AcquireAsync(keys, lockName, wait.GetValue(parsed));
             if (key is null) return ExitCode.Failed;
             if (parsed.GetValue(commandArgument) is { Length: > 0 } run)
@@ -46,14 +44,13 @@ internal static class LockCommand
                 return await GuardedProcess.RunAsync(run, lockSession, new()
                 {
                     ["ACTORQUORUM_LOCK"] = lockName,
-                    ["ACTORQUORUM_LOCK_TOKEN"] = key.Kvs[0].CreateRevision.ToString(CultureInfo.InvariantCulture),
+                    ["ACTORQUORUM_LOCK_TOKEN"] = $"{key.Kvs[0].CreateRevision}",
                 });
             }
 
-            new KeyOutput(client.Format(parsed), keys).Print(key, isCount: false, isValueOnly: false);
+            new KeyOutput(client.Format, keys).Print(key, isCount: false, isValueOnly: false);
             await lockSession.HoldAsync();
             return ExitCode.Ok;
         });
-        return command;
     }
 }

@@ -30,7 +30,7 @@ internal static class JournalClusterCommands
             var clusters = await JournalStatusPoll.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
             if (parsed.GetValue(id) is { } only)
             {
-                var chain = journal.Router.Current!.GetChain(KeyName.Of(only)).Select(part => part.Name).ToList();
+                var chain = journal.Router.Topology!.GetOwnerHistory(KeyName.Of(only)).Select(client => client.Name).ToList();
                 JournalOutput.PrintChain(only, chain, journal.Format);
                 clusters.RemoveAll(cluster => !chain.Contains(cluster.Name));
             }
@@ -67,24 +67,23 @@ internal static class JournalClusterCommands
         var options = new JournalOptions(OutputFormat.Table)
         {
             WarnsIfEmpty = true,
-            FindCluster = parsed => parsed.GetRequiredValue(name) is not JournalMap.FirstClusterName and var added
-                ? (added, GetEndpoints(parsed))
-                : null,
+            FindCluster = parsed => parsed.GetRequiredValue(name) == JournalMap.FirstClusterName
+                ? null
+                : (parsed.GetRequiredValue(name), GetEndpoints(parsed)),
         };
         return options.Attach(command, async (parsed, journal) =>
         {
-            RequireNewName(journal.Router.Current?.Map, parsed.GetRequiredValue(name), GetEndpoints(parsed));
+            RequireNewName(journal.Router.Topology?.Map, parsed.GetRequiredValue(name), GetEndpoints(parsed));
             await WarnIfLoginRequiredAsync(journal, parsed.GetRequiredValue(name));
             var growth = new JournalGrowth(journal.Router) { FirstEndpoints = string.Join(',', journal.Endpoints) };
             var relieved = parsed.GetValue(relieves);
             await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', GetEndpoints(parsed)), relieved, default);
-            var clusters = JournalStatusPoll.Describe(journal.Router.Current!);
+            var clusters = JournalStatusPoll.Describe(journal.Router.Topology!);
             JournalOutput.Print(clusters, journal.Format);
             if (relieved is not null && !clusters.Exists(cluster => cluster.Name == relieved && cluster.Slices == 0))
             {
                 var added = parsed.GetRequiredValue(name);
-                throw new CommandFailedException(
-                    ExitCode.Failed, $"'{added}' was added before, so --relieve has no effect. Add another cluster.");
+                throw new CommandFailedException($"'{added}' was added before, so --relieve has no effect. Add another cluster.");
             }
 
             ErrorLine.Write("Back up every cluster now, because earlier backups do not include the new cluster.");
@@ -131,12 +130,12 @@ internal static class JournalClusterCommands
     private static async Task WarnIfLoginRequiredAsync(OpenJournal journal, string name)
     {
         var added = journal.Connection.Connect(name, []);
-        if (journal.Router.Current?.Map?.Find(name) >= 0 || name == JournalMap.FirstClusterName) return;
+        if (journal.Router.Topology?.Map?.Find(name) >= 0 || name == JournalMap.FirstClusterName) return;
 
-        // First read the cluster's journal record (its "share") with the command's credentials, so that an unreachable cluster is not
-        // mistaken for one that needs a login.
-        var part = journal.Router.Open(new(0, name, ""));
-        await part.ReadShareAsync(part.Unqueued, CancellationToken.None);
+        // First read from the cluster with the command's credentials, so that an unreachable cluster is not mistaken for one that needs a
+        // login.
+        var cluster = journal.Router.Open(new(0, name, ""));
+        await cluster.ReadAssignmentAsync(CancellationToken.None);
         using var anonymousClient = new QuorumClient(new QuorumClientOptions
         {
             Endpoints = [.. added.Endpoints.Select(endpoint => endpoint.Address)], RequestTimeout = s_anonymousReadTimeout,
@@ -156,7 +155,7 @@ internal static class JournalClusterCommands
     private static void RequireServing(List<JournalClusterStatus> clusters)
     {
         if (clusters.Select(cluster => cluster.Problem?.Message).OfType<string>().ToList() is [_, ..] problems)
-            throw new CommandFailedException(ExitCode.Failed, string.Join(" ", problems.Select(text => $"{text.TrimEnd('.')}.")));
+            throw new CommandFailedException(string.Join(" ", problems.Select(text => $"{text.TrimEnd('.')}.")));
     }
 
     /// <summary>
@@ -165,8 +164,9 @@ internal static class JournalClusterCommands
     /// </summary>
     private static void RequireNewName(JournalMap? map, string name, string[] endpoints)
     {
-        var recorded = map?.Find(name) is >= 0 and var number ? map.Clusters[number].Endpoints : "";
+        var index = map?.Find(name) ?? -1;
+        var recorded = index >= 0 ? map!.Clusters[index].Endpoints : "";
         if (recorded.Length == 0 || recorded.Split(',').Intersect(endpoints).Any()) return;
-        throw new CommandFailedException(ExitCode.Usage, $"the journal has a cluster '{name}' at {recorded}. Choose another name.");
+        throw CommandFailedException.Usage($"the journal has a cluster '{name}' at {recorded}. Choose another name.");
     }
 }

@@ -89,7 +89,7 @@ internal static class JournalCommand
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw new CommandFailedException(ExitCode.Failed, $"cannot write {path}: {e.Message}", e);
+                throw new CommandFailedException($"cannot write {path}: {e.Message}", e);
             }
 
             JournalOutput.PrintExport(path, counts.Events, counts.Snapshots, open.Format);
@@ -107,11 +107,12 @@ internal static class JournalCommand
             // Each letter is the key segment under which that kind of data is stored. Only the first two kinds are stored per persistence
             // ID.
             (char Kind, string Name)[] parts = [('e', "events"), ('s', "snapshots"), ('a', "index keys"), ('t', "tag keys"), ('n', "ids")];
-            var (persistenceId, rows) = (parsed.GetValue(id), new List<(string Name, long Count, long Bytes)>());
+            var persistenceId = parsed.GetValue(id);
+            var rows = new List<(string Name, long Count, long Bytes)>();
             if (persistenceId is not null && await journal.Browser.SummarizeAsync(persistenceId) is { Highest: 0, Snapshots: 0 })
             {
                 throw new CommandFailedException(
-                    ExitCode.Failed, $"'{TerminalText.Escape(persistenceId)}' has no events and no snapshots. Try: aq journal list");
+                    $"'{TerminalText.Escape(persistenceId)}' has no events and no snapshots. Try: aq journal list");
             }
 
             foreach (var (kind, name) in persistenceId is null ? parts : parts[..2])
@@ -132,13 +133,13 @@ internal static class JournalCommand
 
     private sealed record Journal(JournalRouter Router, OutputFormat Format)
     {
-        public SlicedBrowser Browser => new(Router);
+        public MultiClusterBrowser Browser => new(Router);
 
         /// <summary>
         /// Creates queries that tolerate gaps in the sequence numbers, so that an operator can see and export the remaining events of a
         /// persistence ID that has lost some.
         /// </summary>
-        public SlicedQueries Query(bool isLive) => new(Router, isLive) { ToleratesHoles = true };
+        public MultiClusterQueries Query(bool isLive) => new(Router, isLive) { ToleratesHoles = true };
     }
 
     /// <summary>The options with which <c>show</c> and <c>export</c> select events, and the query that they translate to.</summary>
@@ -171,7 +172,10 @@ internal static class JournalCommand
         /// </summary>
         public async Task<long> WriteAsync(ParseResult parsed, Journal journal, Stream stream, bool isLive, bool isExact)
         {
-            var (id, tag, start, last) = (parsed.GetValue(_id), parsed.GetValue(_tag), parsed.GetValue(_after), parsed.GetValue(_last));
+            var id = parsed.GetValue(_id);
+            var tag = parsed.GetValue(_tag);
+            var start = parsed.GetValue(_after);
+            var last = parsed.GetValue(_last);
             long? after = long.TryParse(start, CultureInfo.InvariantCulture, out var number) ? number : null;
             var position = after is null && start is not null ? JournalPosition.Parse(start) : JournalPosition.After(after ?? 0);
             var usageError = id is not null && tag is not null ? "Pass a persistence ID or --tag, but not both."
@@ -180,14 +184,15 @@ internal static class JournalCommand
                 : position is null || (id is not null && start is not null && after is null)
                     ? "--after needs an offset that this command has printed, or a sequence number if you pass a persistence ID."
                 : null;
-            if (usageError is not null) throw new CommandFailedException(ExitCode.Usage, usageError);
+            if (usageError is not null) throw CommandFailedException.Usage(usageError);
             var highest = id is null ? 0 : (await journal.Browser.SummarizeAsync(id)).Highest;
             if (id is not null && highest == 0 && !isLive)
-                throw new CommandFailedException(ExitCode.Failed, $"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
+                throw new CommandFailedException($"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
 
             // For a persistence ID, translate --last into the sequence number to start after.
             after ??= highest - last;
-            var (queries, count) = (journal.Query(isLive), 0L);
+            var queries = journal.Query(isLive);
+            var count = 0L;
             var output = new EventOutput(stream, isExact ? OutputFormat.Json : journal.Format, hasOffsets: id is null, isExact);
             var pages = id is not null ? queries.ByPersistenceIdAsync(id, Math.Min(after ?? 0, long.MaxValue - 1) + 1, long.MaxValue)
                 : last is { } wanted ? queries.FromEndAsync(tag, wanted)

@@ -28,7 +28,7 @@ internal sealed record OpenJournal(JournalConnection Connection, OutputFormat Fo
     /// <summary>The snapshot store, if it has its own key prefix.</summary>
     public JournalConnection? SnapshotConnection { get; init; }
 
-    public SlicedSnapshots Snapshots => new(SnapshotConnection?.Router ?? Router, ChunkBytes, _ => Router);
+    public MultiClusterSnapshots Snapshots => new(SnapshotConnection?.Router ?? Router, ChunkBytes, _ => Router);
 }
 
 /// <summary>
@@ -74,8 +74,8 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
     {
         command.Add(_prefix);
         if (HasSnapshots) command.Add(_snapshotPrefix);
-        _clusters.AddTo(command);
-        _client.AddTo(command);
+        command.Add(_clusters);
+        command.Add(_client);
         command.SetAction(async (parsed, _) =>
         {
             var keys = GetKeys(parsed, _prefix) ?? new(PersistenceKeys.DefaultPrefix);
@@ -127,7 +127,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
 
         var advice = others.Count == 0 ? "" : $" Pass --key-prefix to choose another one: {string.Join(", ", others)}.";
         var note = $"The journal '{keys.Prefix}' is empty.{advice}";
-        if (FailsIfEmpty) throw new CommandFailedException(ExitCode.Failed, note);
+        if (FailsIfEmpty) throw new CommandFailedException(note);
         ErrorLine.Write(note);
     }
 
@@ -135,6 +135,6 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
     {
         null => null,
         var prefix when PersistenceKeys.IsName(prefix) => new(prefix),
-        _ => throw new CommandFailedException(ExitCode.Usage, $"{option.Name}: {PersistenceKeys.NameRule}."),
+        _ => throw CommandFailedException.Usage($"{option.Name}: {PersistenceKeys.NameRule}."),
     };
 }

@@ -13,7 +13,7 @@ namespace ActorQuorum.Cli.Commands.Options;
 /// in environment variables, and the default addresses.
 /// </summary>
 /// <param name="description">The start of the help text for <c>--endpoints</c>.</param>
-internal sealed class EndpointOptions(string description)
+internal sealed class EndpointOptions(string description) : IOptionGroup
 {
     private readonly Option<string[]> _endpoints = new("--endpoints")
     {
@@ -26,12 +26,7 @@ internal sealed class EndpointOptions(string description)
     private readonly TlsOptions _tls = new();
     private readonly ConfigurationOptions _configuration = new();
 
-    public void AddTo(Command command)
-    {
-        command.Add(_endpoints);
-        _tls.AddTo(command);
-        _configuration.AddTo(command);
-    }
+    public IEnumerable<Symbol> Symbols => [_endpoints, .. _tls.Symbols, .. _configuration.Symbols];
 
     public string[] GetEndpoints(ParseResult parsed) => Find(parsed).Endpoints;
 
@@ -54,8 +49,7 @@ internal sealed class EndpointOptions(string description)
     {
         var isNamed = _configuration.GetName(parsed) is not null;
         if (isNamed && !_configuration.HasSource(parsed))
-            throw new CommandFailedException(
-                ExitCode.Usage, "-n needs --config. If -n is an option of a command to run, put that command after --.");
+            throw CommandFailedException.Usage("-n needs --config. If -n is an option of a command to run, put that command after --.");
         var node = isNamed || _configuration.IsGiven(parsed) ? ConfiguredNode.Read(_configuration.GetSources(parsed)) : null;
         if ((parsed.GetValue(_endpoints) is [_, ..] given ? given : node?.Endpoints ?? EndpointList.FromEnvironment()) is { } endpoints)
             return (endpoints, node);

@@ -49,9 +49,8 @@ internal static class CertsCommand
             "aq certs n1=10.0.0.1,n1.example.org n2=10.0.0.2 n3=10.0.0.3",
             "aq certs --user alice              # an additional user")
         {
-            nodes, users, directory, days,
+            nodes, users, directory, days, configuration,
         };
-        configuration.AddTo(command);
         command.SetAction(parsed =>
         {
             var lifetime = TimeSpan.FromDays(NumberRange.Check("--days", parsed.GetValue(days), 1, 3650));
@@ -64,7 +63,7 @@ internal static class CertsCommand
             Node[] members = [.. listed, .. isConfigured ? LoadNodes(sources) : []];
             var names = parsed.GetValue(users) is { Length: > 0 } userNames ? userNames : [DefaultUser];
             if (names.FirstOrDefault(name => MembersReader.ValidateName(name) is not null) is { } invalidName)
-                throw new CommandFailedException(ExitCode.Usage, $"--user: the name {MembersReader.ValidateName(invalidName)}");
+                throw CommandFailedException.Usage($"--user: the name {MembersReader.ValidateName(invalidName)}");
             try
             {
                 Create(parsed.GetRequiredValue(directory), members, names, lifetime);
@@ -72,7 +71,7 @@ internal static class CertsCommand
             }
             catch (Exception e) when (CertificateFile.IsUnreadable(e))
             {
-                throw new CommandFailedException(ExitCode.Failed, $"cannot create the certificates: {e.Message}", e);
+                throw new CommandFailedException($"cannot create the certificates: {e.Message}", e);
             }
         });
         return command;
@@ -141,7 +140,7 @@ internal static class CertsCommand
 
     private static Node? Parse(string word, Action<string> fail)
     {
-        var equals = word.IndexOf('=', StringComparison.Ordinal);
+        var equals = word.IndexOf('=');
         var hosts = equals < 0 ? [] : word[(equals + 1)..].Split(',', StringSplitOptions.RemoveEmptyEntries);
         hosts = Array.ConvertAll(hosts, host => host.Trim('[', ']'));
         if (equals > 0 && hosts.Length > 0 && MembersReader.ValidateName(word[..equals]) is null && hosts.All(IsHost))

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Simulations;
@@ -78,14 +77,13 @@ internal static class SimulateCommand
             var chosenRuns = parsed.GetValue(runs)!;
             if (chosenRuns is "pressure" or "journal" or "sick" && (parsed.GetValue(view) || parsed.GetValue(protocol) == "constant"))
             {
-                throw new CommandFailedException(
-                    ExitCode.Usage, $"--runs {chosenRuns} cannot be combined with --view or --protocol constant.");
+                throw CommandFailedException.Usage($"--runs {chosenRuns} cannot be combined with --view or --protocol constant.");
             }
 
             if (parsed.GetValue(protocol) == "constant")
             {
                 if (parsed.GetValue(view))
-                    throw new CommandFailedException(ExitCode.Usage, "--view shows Raft only: omit --protocol constant.");
+                    throw CommandFailedException.Usage("--view shows Raft only: omit --protocol constant.");
                 var voting = new VotingSimulationOptions
                 {
                     Seed = range.First,
@@ -101,7 +99,7 @@ internal static class SimulateCommand
                 duration.GetValue(parsed),
                 parsed.GetValue(faults)!);
             if (!parsed.GetValue(view)) return RunAsync(settings, chosenRuns, range, parsed.GetValue(trace), cancellationToken);
-            if (parsed.GetValue(trace) is not null) throw new CommandFailedException(ExitCode.Usage, "pass --trace or --view, not both.");
+            if (parsed.GetValue(trace) is not null) throw CommandFailedException.Usage("pass --trace or --view, not both.");
             return parsed.GetValue(seeds) is null
                 ? ReplaySession.RunAsync(parsed.GetValue(seed) is null ? "#/replay" : settings.GetReplayFragment(range.First))
                 : ViewFailureAsync(settings, range, cancellationToken);
@@ -111,7 +109,7 @@ internal static class SimulateCommand
 
     private static SeedRange ParseSeedRange(ulong? seed, string? seeds) => (seed, seeds) switch
     {
-        (not null, not null) => throw new CommandFailedException(ExitCode.Usage, "pass --seed or --seeds, not both."),
+        (not null, not null) => throw CommandFailedException.Usage("pass --seed or --seeds, not both."),
         ({ } one, null) => new(one, one),
         (null, { } many) => SeedRange.Parse(many),
         _ => new(1, 100),
@@ -174,14 +172,14 @@ internal static class SimulateCommand
     private static StreamWriter? OpenTrace(string? path, SeedRange range)
     {
         if (path is null) return null;
-        if (range.Count > 1) throw new CommandFailedException(ExitCode.Usage, "--trace needs a single --seed.");
+        if (range.Count > 1) throw CommandFailedException.Usage("--trace needs a single --seed.");
         try
         {
             return new(path) { NewLine = "\n" };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailedException(ExitCode.Failed, $"cannot write the trace to {path}: {e.Message}", e);
+            throw new CommandFailedException($"cannot write the trace to {path}: {e.Message}", e);
         }
     }
 
@@ -212,17 +210,15 @@ internal static class SimulateCommand
         }
     }
 
-    private static string DescribeProgress(SimulationBatch batch) => string.Create(
-        CultureInfo.InvariantCulture,
+    private static string DescribeProgress(SimulationBatch batch) =>
         $"{batch.Rate:F0} virtual s/s, {batch.Coverage.Elections} elections, {batch.Coverage.Truncations} truncations, "
-        + $"{batch.Coverage.CrashesMidWrite} crashes mid-write");
+        + $"{batch.Coverage.CrashesMidWrite} crashes mid-write";
 
     private static void Summarize(SimulationBatch batch, SeedRange range)
     {
         var coverage = batch.Coverage;
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{batch.CompletedSeeds} of {range.Count} seeds ({range.First}..{range.Last}), {batch.Rate:F0} virtual seconds per second"));
+        Console.WriteLine(
+            $"{batch.CompletedSeeds} of {range.Count} seeds ({range.First}..{range.Last}), {batch.Rate:F0} virtual seconds per second");
         Console.WriteLine(
             $"reached: {coverage.Elections} elections, {coverage.StepDowns} step-downs, {coverage.Commits} commits, "
             + $"{coverage.Truncations} truncations, "
@@ -264,7 +260,7 @@ internal static class SimulateCommand
     private static void WriteHistoryDiagram(SimulationRun run, ulong seed)
     {
         if (run.Linearizability is not { IsLinearizable: false } verdict) return;
-        var path = Path.GetFullPath(string.Create(CultureInfo.InvariantCulture, $"history-of-seed-{seed}.html"));
+        var path = Path.GetFullPath($"history-of-seed-{seed}.html");
         try
         {
             AtomicFile.Write(path, verdict.ToHtml(), isPrivate: false);

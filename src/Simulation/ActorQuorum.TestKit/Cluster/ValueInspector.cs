@@ -70,7 +70,8 @@ internal sealed class ValueInspector(SimulatedNode node)
         if (snapshot?.References is not { } references) return null;
         using var values = Open();
         using var file = new SnapshotReader(node.Disk.OpenRead(snapshot.Path), snapshot.Path, withHash: false);
-        var (reader, found) = (new ReferenceReader(file, values), (long?)null);
+        var reader = new ReferenceReader(file, values);
+        var found = (long?)null;
         if ((references.Keys as SSTableManifest)?.Runs.Files.FirstOrDefault(IsCorrupt) is { } index)
             return ValueFiles.ToLocation(index.File.Number, 0);
         foreach (var reference in ReadReferences(reader, references))
@@ -163,7 +164,11 @@ internal sealed class ValueInspector(SimulatedNode node)
     /// Whether MVCC compaction has kept a version: it is newer than the compaction revision (the watermark), or was the key's current
     /// version at that revision.
     /// </summary>
-    private bool IsInUse(KeyVersion version) => node.Actors!.View.State.View is var view
-        && (version.ModRevision > view.Watermark.For(version.Key)
-            || (view.Keys.TryFind(version.Key, view.Watermark.For(version.Key), out var oldest) && version.IsSame(oldest.Newest)));
+    private bool IsInUse(KeyVersion version)
+    {
+        var view = node.Actors!.View.State.View;
+        var compacted = view.Watermark.For(version.Key);
+        return version.ModRevision > compacted
+            || (view.Keys.TryFind(version.Key, compacted, out var oldest) && version.IsSame(oldest.Newest));
+    }
 }
