@@ -16,6 +16,9 @@ internal static class RangeResponseBuilder
     /// <summary>Extra buffer capacity for a sort with a limit, so that a small limit does not cause a sort after every few keys.</summary>
     private const int SpareKeys = 8;
 
+    /// <summary>Like <see cref="SpareKeys"/>, but larger because each sort by value reads the remaining values again.</summary>
+    private const int SpareValues = 256;
+
     private const int MaxCachedKeys = 256;
     private const int MaxCachedKeyBytes = 1 << 10;
 
@@ -59,6 +62,7 @@ internal static class RangeResponseBuilder
         IKeyReader index, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
     {
         var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
+        var spare = fields.SortTarget == SortTarget.Value ? SpareValues : SpareKeys;
 
         // Cache the keys of a short range, because scanning the SSTables twice would cost more.
         var liveKeys = revision == IKeyReader.Newest ? index.Count(fields.Interval) : (int?)null;
@@ -75,7 +79,7 @@ internal static class RangeResponseBuilder
             sizeBytes += KeyValueResponseEncoder.GetSize(slot, fields.KeysOnly);
 
             // Further keys would not enlarge the sort buffer, and the size matters only for an untruncated response.
-            if (liveKeys is not null && cached is null && fields.Limit > 0 && (matches - SpareKeys) / 2 >= fields.Limit) break;
+            if (liveKeys is not null && cached is null && fields.Limit > 0 && (matches - spare) / 2 >= fields.Limit) break;
         }
 
         count = liveKeys ?? count;
@@ -96,7 +100,7 @@ internal static class RangeResponseBuilder
         // The same holds trivially if no sort is needed.
         var isSorted = fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending;
         var isLimitedFirst = !isSorted || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
-        var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + SpareKeys) : matches;
+        var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + spare) : matches;
         var workBytes = capacity * (VersionSort.GetBytesPerKey(fields.SortTarget) + (loadedBytes / Math.Max(1, matches)));
 
         // A query always charges the sort buffer to the budget, and gives up if it does not fit. A replicated command may give up only if
