@@ -55,19 +55,24 @@ public sealed partial class ReplayPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task Play_leaves_an_explanation_although_the_frame_began_before_the_click()
+    public async Task Play_does_not_move_back_when_the_frame_began_before_the_click()
     {
         await using var cluster = await WebCluster.StartAsync(1);
-        var page = await browser.OpenAsync(cluster.GetPageUrl("n1", "replay"), page => page.AddInitScriptAsync("""
-            const request = requestAnimationFrame;
-            window.requestAnimationFrame = callback => request(now => callback(now - 200));
-            """));
-        await page.GetByRole(AriaRole.Link, new() { Name = "The leader crashes" }).ClickAsync();
-        await page.GetByText("All nodes have the same log").WaitForAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Play" }).ClickAsync();
-        await page.GetByText("The new entry is on its way").WaitForAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Play" }).ClickAsync();
-        await page.GetByText("n1 crashes before it can answer").WaitForAsync();
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1"));
+        var time = await page.EvaluateAsync<double>("""
+            async () => {
+              const {createPlayer} = await import('./replay/player.js');
+              const player = createPlayer({begin: 0, end: 9000, events: [], lines: [], messages: []}, () => true, () => false);
+              let drawFrame;
+              window.requestAnimationFrame = callback => (drawFrame = callback, 1);
+              const frameBegan = performance.now() - 10;
+              player.seek(5000);
+              player.play();
+              drawFrame(frameBegan);
+              return player.time;
+            }
+            """);
+        time.ShouldBe(5000);
     }
 
     [SkippableFact]

@@ -52,7 +52,7 @@ public sealed class SharedLockTests
         {
             next = watch.MoveNextAsync().AsTask();
             await served.Store.DeleteAsync(queue[i].Key.ToStringUtf8()).InTime();
-            await Task.WhenAny(next, Task.Delay(TimeSpan.FromMilliseconds(300)));
+            await Record.ExceptionAsync(() => next.WaitAsync(TimeSpan.FromMilliseconds(300)));
             if (!next.IsCompleted) deferred = start + 1 + i;
         }
 
