@@ -68,7 +68,9 @@ internal sealed class ResponseMemory(Random random)
     {
         var count = random.Pick(random.Next(150, 250), ManyKeys);
         var get = Txns.Get("k", ValueFixture.Key(count));
-        get.RequestRange.Limit = random.Pick(0, 0, 2, 1000);
+
+        // The largest limit needs a sort buffer of more than MemoryBudget.SmallBytes.
+        get.RequestRange.Limit = random.Pick(0, 0, 2, 1200);
         get.RequestRange.SortOrder = RangeRequest.Types.SortOrder.Descend;
         var fields = Parse(get);
         var size = RangeResponseBuilder.Encode(index, fields, IKeyReader.Newest, long.MaxValue, null)!.Value.SizeBytes;

@@ -62,8 +62,8 @@ public sealed class ReadCostTests
     {
         var request = new RangeRequest
         {
-            Key = Bytes("key"), RangeEnd = Bytes("kez"), SortTarget = SortTarget.Create, Limit = limit, MaxCreateRevision = maxCreateRevision,
-            SortOrder = isAscending ? SortOrder.Ascend : SortOrder.Descend,
+            Key = Bytes("key"), RangeEnd = Bytes("kez"), SortTarget = SortTarget.Create, Limit = limit,
+            SortOrder = isAscending ? SortOrder.Ascend : SortOrder.Descend, MaxCreateRevision = maxCreateRevision,
         };
         var txn = Command.Encode(CommandKind.Txn, Do(new RequestOp { RequestRange = request }));
         CommandResult? result = null;
