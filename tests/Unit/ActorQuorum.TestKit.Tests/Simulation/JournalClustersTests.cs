@@ -32,7 +32,8 @@ public sealed class JournalClustersTests
         var runs = Enumerable.Range(1, 12).Select(seed => Operate((ulong)seed, seconds: 10).Counts).ToList();
 
         runs.ShouldAllBe(run => run.Recoveries > 0);
-        runs.ShouldContain(run => run.Erasures > 0 && run.Imports > 0 && run.AddedClusters > 0 && run.Restores > 0 && run.JournalCopies > 0);
+        runs.ShouldContain(
+            run => run.Erasures > 0 && run.Imports > 0 && run.AddedClusters > 0 && run.Restores > 0 && run.JournalCopies > 0);
     }
 
     private static JournalOperatorRun Operate(ulong seed, int seconds)
