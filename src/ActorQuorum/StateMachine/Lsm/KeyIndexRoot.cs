@@ -209,7 +209,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     {
         ReadMeter.Expect(lease.KeyCount);
 
-        // A response needs two passes over the keys, which are much faster over an array than over a tree.
+        // A response enumerates the keys twice, which is much faster in an array than in a tree.
         if (Leases.HasOnlyRecent(lease) && lease.KeyCount <= MaxCopiedKeys) return Leases.ListRecent(lease.Id, []).ToArray();
         var listed = AllLayers.ScanLease(new([], null), lease.Id, isUnchecked: static _ => true).Select(found => found.Key);
         return listed.Skip(lease.KeyCount).Any() ? GetLeaseKeys(lease).Select(version => version.Key) : listed;

@@ -69,7 +69,7 @@ internal sealed class ResponseMemory(Random random)
         var count = random.Pick(random.Next(150, 250), ManyKeys);
         var get = Txns.Get("k", ValueFixture.Key(count));
 
-        // The largest limit needs a sort buffer of more than MemoryBudget.SmallBytes.
+        // The largest limit needs a sort buffer of more than MemoryBudget.SmallBytes, and a limit of 2 never does.
         get.RequestRange.Limit = random.Pick(0, 0, 2, 1200);
         get.RequestRange.SortOrder = RangeRequest.Types.SortOrder.Descend;
         var fields = Parse(get);
@@ -77,7 +77,7 @@ internal sealed class ResponseMemory(Random random)
         var isLarge = size > MemoryBudget.SmallBytes;
         var isWhole = fields.Limit == 0 || fields.Limit >= count;
         var isQuery = random.OneIn(3);
-        var needsWorkRoom = isQuery ? index.HasFiles || isLarge : index.HasFiles && isLarge && isWhole;
+        var needsWorkRoom = isQuery ? (index.HasFiles && fields.Limit != 2) || isLarge : index.HasFiles && isLarge && isWhole;
         foreach (var roomBytes in (long[])[0, size, AmpleBytes])
         {
             var memory = new MemoryBudget((roomBytes + 5) / 6 * 8);
