@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
 
@@ -32,6 +33,8 @@ public sealed class AuthTokensTests
     [Fact]
     public void A_logout_ends_only_the_tokens_of_that_user_which_asked_for_it()
     {
+        _fixture.Store.RaiseLevel(1, FeatureLevel.PrivateTokenKey);
+        _fixture.MustApply(new AuthChange { Kind = AuthChange.Types.Kind.SetTokenKey });
         var (ofProgram, ofPage, ofRoot) = (Issue(), IssueForPage("alice"), IssueForPage("root"));
         _issuer.Find(_fixture.State, ofPage).ShouldNotBeNull();
 
