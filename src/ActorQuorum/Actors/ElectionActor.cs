@@ -35,8 +35,8 @@ internal sealed class ElectionActor(
 {
     private readonly ReplicaView _view = replica.View;
     private readonly LimitOptions _limits = replica.Options.Limits;
-    private readonly MemberHealth _health = replica.Health;
-    private readonly ElectionStatus _status = replica.ElectionStatus;
+    private readonly MemberHealthView _health = replica.Health;
+    private readonly WritableElectionStatus _status = replica.ElectionStatus;
     private readonly WriteDeduplicator _deduplicator = replica.Store.Retries;
     private readonly ProcessorSet _processors = replica.Store.Handlers;
     private readonly ValueStore? _valueStore = replica.View.Values;

@@ -22,11 +22,11 @@ internal sealed class StorageActor : TurnActor
 {
     private static readonly TimeSpan s_idleBeforeSyncMarker = TimeSpan.FromSeconds(1);
 
-    private readonly StorageStatus _status;
+    private readonly WritableStorageStatus _status;
     private readonly IndexEditQueue _indexEdits;
     private readonly StoreLimits _storeLimits;
     private readonly SnapshotFiles? _snapshotFiles;
-    private readonly DiskSpaceMonitor? _diskSpace;
+    private readonly DiskSpaceAccount? _diskSpace;
     private readonly ActorHost _host;
     private readonly IndexWaiters _waiters = new();
     private readonly LogWriter _writer;

@@ -31,21 +31,22 @@ internal sealed class Replica(
 
     public IPeers Peers => peers;
 
-    public ElectionStatus ElectionStatus { get; } = new(storage.ClusterId, identity, storage.Durable.LatestMembership());
+    public WritableElectionStatus ElectionStatus { get; } = new(storage.ClusterId, identity, storage.Durable.LatestMembership());
 
-    public StorageStatus StorageStatus { get; } = new(store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0));
+    public WritableStorageStatus StorageStatus { get; } = new(store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0));
 
-    public MaintenanceStatus MaintenanceStatus { get; } = new();
+    public WritableMaintenanceStatus MaintenanceStatus { get; } = new();
 
-    public ServiceStatus ServiceStatus { get; } = new() { IsReportedRemoved = FindRemovalMarker(options, storage) is { Exists: true } };
+    public WritableServiceStatus ServiceStatus { get; } =
+        new() { IsReportedRemoved = FindRemovalMarker(options, storage) is { Exists: true } };
 
-    public LifecycleStatus LifecycleStatus { get; } = new();
+    public WritableLifecycleStatus LifecycleStatus { get; } = new();
 
     public ReplicaView View => field ??= CreateView();
 
     public ProblemRegistry Problems { get; } = new(identity.Self, getLogger("ActorQuorum.Node"));
 
-    public MemberHealth Health => field ??= new(View, peers, Problems, Disk, store.Commands.SupportedLevel);
+    public MemberHealthView Health => field ??= new(View, peers, Problems, Disk, store.Commands.SupportedLevel);
 
     public RemovalMarker? RemovalMarker => FindRemovalMarker(options, storage);
 
@@ -73,7 +74,7 @@ internal sealed class Replica(
         Math.Max(3 * (store.Values?.Options.IndexMemoryBytes ?? 0), Memory.Heap?.TotalBytes / 8 ?? long.MaxValue);
 
     /// <summary>Null if there is no disk.</summary>
-    public DiskSpaceMonitor? Disk
+    public DiskSpaceAccount? Disk
     {
         get;
         init

@@ -18,8 +18,9 @@ namespace ActorQuorum.Replicas;
 /// can read it without sending a message. Each status object documents its values, and only its owner receives it.
 /// </summary>
 internal sealed class ReplicaView(
-    MemberInfo self, LiveStorage files, ElectionStatus election, StorageStatus storage, MaintenanceStatus maintenance,
-    ServiceStatus service, LifecycleStatus lifecycle, RevisionCheck revisions, ProblemRegistry problems)
+    MemberInfo self, LiveStorage files, WritableElectionStatus election, WritableStorageStatus storage,
+    WritableMaintenanceStatus maintenance, WritableServiceStatus service, WritableLifecycleStatus lifecycle,
+    RevisionCheck revisions, ProblemRegistry problems)
 {
     private readonly bool _hasWildcard = HostAndPort.IsWildcard(self.PeerAddress) || HostAndPort.IsWildcard(self.ClientAddress);
 

@@ -28,8 +28,8 @@ internal static class RecoveredEntries
 /// and then catches up with the entries that it has missed. All timestamps are measured from the first call of <see cref="Update"/>.
 /// </remarks>
 internal sealed class StartProgress(
-    ReplicaView replica, ElectionOptions electionOptions, LifecycleStatus lifecycleStatus, ValueStore? valueStore, ProblemRegistry problems,
-    ILogger logger, bool isLongReplay)
+    ReplicaView replica, ElectionOptions electionOptions, WritableLifecycleStatus lifecycleStatus, ValueStore? valueStore,
+    ProblemRegistry problems, ILogger logger, bool isLongReplay)
 {
     public static readonly TimeSpan LogPeriod = TimeSpan.FromSeconds(3);
 

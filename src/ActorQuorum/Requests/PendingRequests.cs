@@ -14,7 +14,7 @@ namespace ActorQuorum.Requests;
 /// by cancellation.
 /// </summary>
 internal sealed class PendingRequests(
-    ReplicaView replica, LimitOptions limits, MemberHealth health, MemoryBudget memory, NodeMetrics metrics)
+    ReplicaView replica, LimitOptions limits, MemberHealthView health, MemoryBudget memory, NodeMetrics metrics)
 {
     private static readonly Hold s_tooManyLargeRequests = new(
         QuorumError.Overloaded,

@@ -51,10 +51,10 @@ public sealed partial class LayerTests
     }
 
     [Theory]
-    [InlineData("ElectionStatus", "ElectionActor", "Actors/Election")]
-    [InlineData("StorageStatus", "StorageActor", "Actors/Storage")]
-    [InlineData("MaintenanceStatus", "MaintenanceActor", "Actors/Indexes Actors/Values Actors/Snapshots Actors/Maintenance")]
-    [InlineData("ServiceStatus", "NodeActor", "BackgroundTasks/Admission BackgroundTasks/Alarms BackgroundTasks/Members")]
+    [InlineData("WritableElectionStatus", "ElectionActor", "Actors/Election")]
+    [InlineData("WritableStorageStatus", "StorageActor", "Actors/Storage")]
+    [InlineData("WritableMaintenanceStatus", "MaintenanceActor", "Actors/Indexes Actors/Values Actors/Snapshots Actors/Maintenance")]
+    [InlineData("WritableServiceStatus", "NodeActor", "BackgroundTasks/Admission BackgroundTasks/Alarms BackgroundTasks/Members")]
     public void Only_its_owner_holds_a_writable_status(string status, string actor, string folders)
     {
         string[] allowed = [.. folders.Split(' '), "Replicas", "Node/Instances"];

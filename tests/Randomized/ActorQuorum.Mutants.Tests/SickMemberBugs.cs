@@ -11,7 +11,8 @@ public sealed class SickMemberBugs(ITestOutputHelper output) : KnownBugs(output)
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        Bug("one full disk vetoes all puts", new Edit(Node + "Replicas/MemberHealth.cs", "return isFull &&", "return member.IsNone &&")),
+        Bug("one full disk vetoes all puts",
+            new Edit(Node + "Replicas/MemberHealthView.cs", "return isFull &&", "return member.IsNone &&")),
         Bug("unhealthy leader keeps leading", new Edit(Withdrawal, "if (successors.Count == 0) return;", "if (_attempts == 0) return;")),
         Bug("unhealthy member keeps its clients", new Edit(Withdrawal, "var shouldDrain = isDue &&", "var shouldDrain = _attempts < 0 &&")),
         Bug("drained member returns while it is behind", new Edit(Withdrawal, "&& !HasCaughtUp();", "&& _attempts < 0 && !HasCaughtUp();")),

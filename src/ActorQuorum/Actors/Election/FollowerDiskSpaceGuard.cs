@@ -24,8 +24,8 @@ namespace ActorQuorum.Actors.Election;
 /// </list>
 /// </remarks>
 internal sealed class FollowerDiskSpaceGuard(
-    ActorHost host, ReplicaView replica, NodeOptions options, MemberHealth health, ElectionStatus electionStatus,
-    DiskSpaceMonitor? diskSpace, IPeers peers, ProblemRegistry problems, ILogger logger)
+    ActorHost host, ReplicaView replica, NodeOptions options, MemberHealthView health, WritableElectionStatus electionStatus,
+    DiskSpaceAccount? diskSpace, IPeers peers, ProblemRegistry problems, ILogger logger)
 {
     private const int SmallMessageBytes = 96 << 10;
 

@@ -179,7 +179,7 @@ internal sealed class SuccessorMonitor(ReplicaView replica, ElectionOptions opti
 /// state and shutdown.
 /// </summary>
 internal sealed class LeaderEligibility(
-    ReplicaView replica, ElectionOptions options, MemberHealth health, DiskSpaceMonitor? diskSpace)
+    ReplicaView replica, ElectionOptions options, MemberHealthView health, DiskSpaceAccount? diskSpace)
 {
     /// <summary>
     /// How long election priorities leave a requested leadership transfer in place. This gives an operator time to stop the former leader.

@@ -48,7 +48,7 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
 /// </remarks>
 #pragma warning disable CA1001 // A step is disposed when it is published or given up. When the node stops, the store closes its files.
 internal sealed class IndexMerger(
-    ActorHost host, ReplicaView replica, StorageOptions storageOptions, IndexEditQueue indexEdits, DiskSpaceMonitor? diskSpace,
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, IndexEditQueue indexEdits, DiskSpaceAccount? diskSpace,
     MaintenanceDiskQueue disk, ValueStore values, BlockedMaintenanceReporter blocked)
 #pragma warning restore CA1001
 {

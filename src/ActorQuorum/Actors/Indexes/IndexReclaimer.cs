@@ -27,7 +27,7 @@ namespace ActorQuorum.Actors.Indexes;
 /// Cycles that free nothing back off exponentially.
 /// </remarks>
 internal sealed class IndexReclaimer(
-    ActorHost host, ReplicaView replica, ValueStore values, DiskSpaceMonitor? diskSpace, ILogger logger, MaintenanceDiskQueue disk,
+    ActorHost host, ReplicaView replica, ValueStore values, DiskSpaceAccount? diskSpace, ILogger logger, MaintenanceDiskQueue disk,
     SnapshotTaker taker, IndexMerger merger, ValueReclaimer valueReclaimer)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);

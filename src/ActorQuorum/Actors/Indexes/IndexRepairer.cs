@@ -31,8 +31,8 @@ namespace ActorQuorum.Actors.Indexes;
 /// </remarks>
 #pragma warning disable CA1001 // A repair is disposed when it is published or fails. When the node stops, the store closes its files.
 internal sealed class IndexRepairer(
-    ActorHost host, ReplicaView replica, LimitOptions limits, MemberHealth health, IndexEditQueue indexEdits, IPeers peers, ILogger logger,
-    MaintenanceDiskQueue disk, ValueStore values, IndexMerger merger)
+    ActorHost host, ReplicaView replica, LimitOptions limits, MemberHealthView health, IndexEditQueue indexEdits, IPeers peers,
+    ILogger logger, MaintenanceDiskQueue disk, ValueStore values, IndexMerger merger)
 #pragma warning restore CA1001
 {
     private const int MaxFailures = 3;

@@ -19,9 +19,9 @@ namespace ActorQuorum.Actors.Indexes;
 /// keeps its log and its vote. It is part of <see cref="IndexMaintenance"/>.
 /// </summary>
 internal sealed class IndexScrubber(
-    ActorHost host, ReplicaView replica, StorageOptions storageOptions, MemberHealth health, MaintenanceStatus maintenanceStatus,
-    CheckTimes checkTimes, IPeers peers, ProblemRegistry problems, ILogger logger, MaintenanceDiskQueue disk, ValueStore values,
-    IndexRepairer repairer)
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, MemberHealthView health,
+    WritableMaintenanceStatus maintenanceStatus, CheckTimes checkTimes, IPeers peers, ProblemRegistry problems, ILogger logger,
+    MaintenanceDiskQueue disk, ValueStore values, IndexRepairer repairer)
 {
     private const string Recovery = "Restore a backup, or save the readable keys with `aq recover` (docs/operate/corruption.md).";
 

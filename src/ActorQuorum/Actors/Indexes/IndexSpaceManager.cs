@@ -23,8 +23,8 @@ namespace ActorQuorum.Actors.Indexes;
 /// </list>
 /// </remarks>
 internal sealed class IndexSpaceManager(
-    ActorHost host, ReplicaView replica, MaintenanceStatus maintenanceStatus, IndexEditQueue indexEdits, ValueStore values,
-    DiskSpaceMonitor? diskSpace, MaintenanceDiskQueue disk, SnapshotTaker taker, IndexMerger merger)
+    ActorHost host, ReplicaView replica, WritableMaintenanceStatus maintenanceStatus, IndexEditQueue indexEdits, ValueStore values,
+    DiskSpaceAccount? diskSpace, MaintenanceDiskQueue disk, SnapshotTaker taker, IndexMerger merger)
 {
     /// <summary>Once the replaced files add up to this many full-size SSTables, a snapshot is requested immediately.</summary>
     private const int MaxReplacedFiles = 2;

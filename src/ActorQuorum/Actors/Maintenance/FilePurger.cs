@@ -30,7 +30,7 @@ internal sealed class FilePurger
 
     private readonly ReplicaView _replica;
     private readonly NodeOptions _options;
-    private readonly MaintenanceStatus _maintenanceStatus;
+    private readonly WritableMaintenanceStatus _maintenanceStatus;
     private readonly ValueStore? _valueStore;
     private readonly ILogStore _log;
     private readonly ILogger _logger;
@@ -48,7 +48,7 @@ internal sealed class FilePurger
     private TimeSpan _nextCheck;
 
     public FilePurger(
-        ActorHost host, ReplicaView replica, NodeOptions options, MaintenanceStatus maintenanceStatus, ValueStore? valueStore,
+        ActorHost host, ReplicaView replica, NodeOptions options, WritableMaintenanceStatus maintenanceStatus, ValueStore? valueStore,
         ILogStore log, ILogger logger, MaintenanceDiskQueue disk, ValueReclaimer? values, IndexReclaimer? index)
     {
         _replica = replica;

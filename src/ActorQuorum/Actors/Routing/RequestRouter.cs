@@ -26,10 +26,10 @@ namespace ActorQuorum.Actors.Routing;
 /// After a leader change or a lost connection, <see cref="PendingRequests"/> decides whether a request is safe to retry.
 /// </remarks>
 internal sealed class RequestRouter(
-    ActorHost host, ReplicaView replica, NodeOptions options, MemberHealth health, CommandSet commandSet, WriteDeduplicator deduplicator,
-    MemoryBudget memory, IPeers peers, RevisionCheck revisions, NodeMetrics metrics, PendingRequests pending,
-    IAdmissionCheck[] admissionChecks, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> stampCommand, LeaseManager leases,
-    List<object> electionOutbox)
+    ActorHost host, ReplicaView replica, NodeOptions options, MemberHealthView health, CommandSet commandSet,
+    WriteDeduplicator deduplicator, MemoryBudget memory, IPeers peers, RevisionCheck revisions, NodeMetrics metrics,
+    PendingRequests pending, IAdmissionCheck[] admissionChecks, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> stampCommand,
+    LeaseManager leases, List<object> electionOutbox)
 {
     private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not retry it";
     private const string NoReason = "the leader gave no reason";

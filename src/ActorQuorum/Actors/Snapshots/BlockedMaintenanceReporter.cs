@@ -15,7 +15,7 @@ internal enum MaintenanceWork
 /// space. Only the <see cref="MaintenanceActor"/> uses it.
 /// </summary>
 internal sealed class BlockedMaintenanceReporter(
-    ActorHost host, ReplicaView replica, MaintenanceStatus maintenanceStatus, ProblemRegistry problems)
+    ActorHost host, ReplicaView replica, WritableMaintenanceStatus maintenanceStatus, ProblemRegistry problems)
 {
     private const string Remedy = "Remove other files from the disk or enlarge it, or delete keys and compact.";
 

@@ -7,7 +7,8 @@ namespace ActorQuorum.Actors.Snapshots;
 /// Reports <see cref="ProblemKind.CannotCatchUp"/> for <see cref="SnapshotReceiver"/> while this follower rejects the leader's snapshots,
 /// or needs one snapshot after another because the leader truncates its log faster than a snapshot can be transferred.
 /// </summary>
-internal sealed class CatchUpMonitor(ActorHost host, ReplicaView replica, MaintenanceStatus maintenanceStatus, ProblemRegistry problems)
+internal sealed class CatchUpMonitor(
+    ActorHost host, ReplicaView replica, WritableMaintenanceStatus maintenanceStatus, ProblemRegistry problems)
 {
     /// <summary>How many consecutive snapshots are tolerated. A second one can be bad luck.</summary>
     private const int MaxConsecutive = 2;

@@ -30,7 +30,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// </remarks>
 internal sealed class SnapshotReceiver(
     ActorHost host, ReplicaView replica, StorageOptions storageOptions, CommandSet commandSet,
-    Func<KeyValueView?, KeyValueRestore> beginRestore, ValueStore? valueStore, SnapshotFiles? snapshotFiles, DiskSpaceMonitor? diskSpace,
+    Func<KeyValueView?, KeyValueRestore> beginRestore, ValueStore? valueStore, SnapshotFiles? snapshotFiles, DiskSpaceAccount? diskSpace,
     IPeers peers, Action? restart, ILogger logger, MaintenanceDiskQueue disk, TransferSpaceReclaimer space, CatchUpMonitor catchUp)
 {
     // A transfer is stored as several part files. Each part can be deleted once its values are copied to value files, so the conversion

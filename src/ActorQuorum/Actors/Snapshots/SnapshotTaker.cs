@@ -23,7 +23,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// </remarks>
 internal sealed class SnapshotTaker(
     ActorHost host, ReplicaView replica, StorageOptions storageOptions, SnapshotOptions snapshotOptions, ValueStore? valueStore,
-    SnapshotFiles? snapshotFiles, DiskSpaceMonitor? diskSpace, ILogger logger, MaintenanceDiskQueue disk,
+    SnapshotFiles? snapshotFiles, DiskSpaceAccount? diskSpace, ILogger logger, MaintenanceDiskQueue disk,
     BlockedMaintenanceReporter blocked)
 {
     /// <summary>

@@ -15,7 +15,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// the deleted files are treated as corrupt.
 /// </summary>
 internal sealed class TransferSpaceReclaimer(
-    ReplicaView replica, StorageOptions storageOptions, ValueStore? valueStore, DiskSpaceMonitor? diskSpace, ILogger logger,
+    ReplicaView replica, StorageOptions storageOptions, ValueStore? valueStore, DiskSpaceAccount? diskSpace, ILogger logger,
     MaintenanceDiskQueue disk)
 {
     /// <summary>

@@ -32,7 +32,7 @@ namespace ActorQuorum.Actors.Storage;
 /// command stays blocked until an operator discards the value (<see cref="DiscardCommandExecutor"/>).</para>
 /// </remarks>
 internal sealed class EntryApplier(
-    ActorHost host, ReplicaView replica, NodeOptions options, StorageStatus storageStatus, KeyValueStore store,
+    ActorHost host, ReplicaView replica, NodeOptions options, WritableStorageStatus storageStatus, KeyValueStore store,
     SnapshotFiles? snapshotFiles, RevisionCheck revisions, NodeMetrics metrics, ILogger logger, IndexWaiters waiters,
     SnapshotTrigger snapshots, WriteStall stall, LeaderStateResync resync, OutcomeCheck? outcomeCheck)
 {

@@ -21,7 +21,7 @@ namespace ActorQuorum.Actors.Storage;
 /// since then could give a different result.
 /// </remarks>
 internal sealed class LeaderStateResync(
-    ActorHost host, ReplicaView replica, StorageStatus storageStatus, KeyValueStore store, SnapshotFiles? snapshotFiles,
+    ActorHost host, ReplicaView replica, WritableStorageStatus storageStatus, KeyValueStore store, SnapshotFiles? snapshotFiles,
     RevisionCheck revisions, ILogger logger, SnapshotTrigger snapshots)
 {
     /// <summary>The index of the last legacy command that no snapshot has replaced yet, or zero.</summary>

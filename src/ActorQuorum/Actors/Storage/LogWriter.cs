@@ -18,7 +18,7 @@ namespace ActorQuorum.Actors.Storage;
 /// flush, and starts the next batch.
 /// </remarks>
 internal sealed class LogWriter(
-    ActorHost host, StorageStatus storageStatus, ILogStore log, DiskSpaceMonitor? diskSpace, IPeers peers, NodeMetrics metrics)
+    ActorHost host, WritableStorageStatus storageStatus, ILogStore log, DiskSpaceAccount? diskSpace, IPeers peers, NodeMetrics metrics)
 {
     private readonly IDiskThread _disk = host.StartDiskThread("disk");
     private readonly Lock _gate = new();

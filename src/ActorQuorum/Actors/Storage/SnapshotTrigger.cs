@@ -24,8 +24,8 @@ namespace ActorQuorum.Actors.Storage;
 /// when users or roles have changed, and on request.
 /// </remarks>
 internal sealed class SnapshotTrigger(
-    ActorHost host, ReplicaView replica, SnapshotOptions snapshotOptions, StorageStatus storageStatus, KeyValueStore store,
-    SnapshotFiles? snapshotFiles, DiskSpaceMonitor? diskSpace, ILogger logger)
+    ActorHost host, ReplicaView replica, SnapshotOptions snapshotOptions, WritableStorageStatus storageStatus, KeyValueStore store,
+    SnapshotFiles? snapshotFiles, DiskSpaceAccount? diskSpace, ILogger logger)
 {
     /// <summary>
     /// The pause after a snapshot, as a multiple of the time that the snapshot took. The node therefore spends at most 10% of its time on

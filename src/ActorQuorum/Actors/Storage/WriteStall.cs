@@ -14,7 +14,7 @@ namespace ActorQuorum.Actors.Storage;
 /// quorum instead, and the limits here only protect a member that is slower than that quorum.
 /// </remarks>
 internal sealed class WriteStall(
-    ActorHost host, ReplicaView replica, MemberHealth health, KeyValueStore store, long maxMemtableBytes, ILogger logger,
+    ActorHost host, ReplicaView replica, MemberHealthView health, KeyValueStore store, long maxMemtableBytes, ILogger logger,
     SnapshotTrigger snapshots)
 {
     private const int MaxLayers = 96;

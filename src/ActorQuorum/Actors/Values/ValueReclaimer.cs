@@ -24,8 +24,8 @@ namespace ActorQuorum.Actors.Values;
 /// </list>
 /// </remarks>
 internal sealed class ValueReclaimer(
-    ActorHost host, ReplicaView replica, StorageOptions storageOptions, MaintenanceStatus maintenanceStatus, DiskSpaceMonitor? diskSpace,
-    ILogger logger, MaintenanceDiskQueue disk, SnapshotTaker taker, ValueStore values)
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, WritableMaintenanceStatus maintenanceStatus,
+    DiskSpaceAccount? diskSpace, ILogger logger, MaintenanceDiskQueue disk, SnapshotTaker taker, ValueStore values)
 {
     /// <summary>Each start of the node leaves a small file. They are merged when there are more than this many.</summary>
     private const int MaxSmallFiles = 16;

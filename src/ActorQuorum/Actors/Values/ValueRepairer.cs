@@ -29,8 +29,8 @@ namespace ActorQuorum.Actors.Values;
 /// </list>
 /// </remarks>
 internal sealed class ValueRepairer(
-    ActorHost host, ReplicaView replica, NodeOptions options, MemberHealth health, IPeers peers, ILogger logger, MaintenanceDiskQueue disk,
-    ValueStore values)
+    ActorHost host, ReplicaView replica, NodeOptions options, MemberHealthView health, IPeers peers, ILogger logger,
+    MaintenanceDiskQueue disk, ValueStore values)
 {
     private const int MaxKeyBytes = 16 << 10;
 

@@ -39,7 +39,7 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
 
     /// <summary>Measures the backlog of a member's index, and derives its rate limits in bytes per second.</summary>
     public static IndexMaintenanceBacklog Of(
-        ReplicaView replica, DiskSpaceMonitor? diskSpace, StorageOptions storage, long maxMemtableBytes)
+        ReplicaView replica, DiskSpaceAccount? diskSpace, StorageOptions storage, long maxMemtableBytes)
     {
         var index = replica.State.View.Index;
         if (!index.HasFiles || replica.Values is not { Options: var options }) return s_none;

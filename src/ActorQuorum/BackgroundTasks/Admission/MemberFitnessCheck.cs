@@ -9,7 +9,7 @@ namespace ActorQuorum.BackgroundTasks.Admission;
 /// Rejects commands that this member must not or could not complete, because its state has diverged or it is stuck on a full disk. The
 /// error <see cref="QuorumError.NoLeader"/> makes a remote client fail over to another member.
 /// </summary>
-internal sealed class MemberFitnessCheck(ReplicaView replica, MemberHealth health) : IAdmissionCheck
+internal sealed class MemberFitnessCheck(ReplicaView replica, MemberHealthView health) : IAdmissionCheck
 {
     /// <summary>
     /// Returns the rejection for a request on a diverged node, or null. The query for alarms is still served, because logins and membership

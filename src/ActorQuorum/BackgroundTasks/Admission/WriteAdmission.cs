@@ -27,8 +27,8 @@ namespace ActorQuorum.BackgroundTasks.Admission;
 /// See docs/internals/storage.md, "Write backpressure".
 /// </remarks>
 internal sealed class WriteAdmission(
-    BackgroundTaskContext context, NodeOptions options, MemberHealth health, ServiceStatus serviceStatus, ValueStore? valueStore,
-    DiskSpaceMonitor? diskSpace, IPeers peers, long maxMemtableBytes, ProblemRegistry problems,
+    BackgroundTaskContext context, NodeOptions options, MemberHealthView health, WritableServiceStatus serviceStatus,
+    ValueStore? valueStore, DiskSpaceAccount? diskSpace, IPeers peers, long maxMemtableBytes, ProblemRegistry problems,
     NodeMetrics metrics) : IBackgroundTask, IAdmissionCheck
 {
     private const long MinLockRateBytes = 64 << 10;

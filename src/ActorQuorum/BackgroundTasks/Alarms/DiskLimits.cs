@@ -17,8 +17,8 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// <remarks>
 /// <list type="number">
 /// <item>Each member periodically sends the others two limits: the store size that its disk can hold now
-/// (<see cref="DiskSpaceMonitor.LimitBytes"/>), and the size that it could hold without other applications' files
-/// (<see cref="DiskSpaceMonitor.WholeDiskLimitBytes"/>). All members receive them, so that a later leader also knows the limit of a member
+/// (<see cref="DiskSpaceAccount.LimitBytes"/>), and the size that it could hold without other applications' files
+/// (<see cref="DiskSpaceAccount.WholeDiskLimitBytes"/>). All members receive them, so that a later leader also knows the limit of a member
 /// that is down.</item>
 /// <item>The cluster's limit is at most the smallest whole-disk limit.</item>
 /// <item>A current limit lowers the cluster's limit only if no majority has more space, so other files on one member's disk do not stop
@@ -29,7 +29,7 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// See docs/reference/capacity.md, "Disk space".
 /// </remarks>
 internal sealed class DiskLimits(
-    BackgroundTaskContext context, StorageOptions storageOptions, MemberHealth health, DiskSpaceMonitor? diskSpace, IPeers peers,
+    BackgroundTaskContext context, StorageOptions storageOptions, MemberHealthView health, DiskSpaceAccount? diskSpace, IPeers peers,
     ProblemRegistry problems)
 {
     private const int WarningPercent = 80;
@@ -224,7 +224,7 @@ internal sealed class DiskLimits(
     private long GetCurrentLimit(MemberId member) =>
         member == context.Self ? OwnLimitBytes : _reports.TryGetValue(member, out var report) ? report.Bytes : long.MaxValue;
 
-    private void UpdateProblem(DiskSpaceMonitor disk)
+    private void UpdateProblem(DiskSpaceAccount disk)
     {
         var percent = 100.0 * FootprintBytes / Math.Max(1, disk.LimitBytes);
         var description = disk.IsNearReserve ? $"The disk of {context.Name} has only {disk.FreeBytes >> 20} MiB free."

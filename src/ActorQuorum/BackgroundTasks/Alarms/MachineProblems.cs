@@ -9,7 +9,7 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// flushes, little free disk space, or a low file descriptor limit.
 /// </summary>
 internal sealed class MachineProblems(
-    BackgroundTaskContext context, DiskSpaceMonitor? diskSpace, FileDescriptorBudget descriptors, ProblemRegistry problems,
+    BackgroundTaskContext context, DiskSpaceAccount? diskSpace, FileDescriptorBudget descriptors, ProblemRegistry problems,
     NodeMetrics metrics) : IBackgroundTask
 {
     private const double MaxFlushP99Ms = 250;

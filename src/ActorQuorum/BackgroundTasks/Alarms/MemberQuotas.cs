@@ -12,7 +12,7 @@ internal readonly record struct MemberLimit(MemberId Member, long Bytes);
 /// its own quota raises the NOSPACE alarm for the cluster, so <see cref="PersistenceQuota"/> keeps Akka.Persistence journals below the
 /// smallest quota.
 /// </summary>
-internal sealed class MemberQuotas(BackgroundTaskContext context, StorageOptions storageOptions, DiskSpaceMonitor? diskSpace)
+internal sealed class MemberQuotas(BackgroundTaskContext context, StorageOptions storageOptions, DiskSpaceAccount? diskSpace)
 {
     private static readonly MemberLimit s_none = new(MemberId.None, long.MaxValue);
 

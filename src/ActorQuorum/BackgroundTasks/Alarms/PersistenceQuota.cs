@@ -13,7 +13,7 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// of the smallest disk. Part of <see cref="SpaceAlarms"/>.
 /// </summary>
 internal sealed class PersistenceQuota(
-    BackgroundTaskContext context, DiskSpaceMonitor? diskSpace, ProblemRegistry problems, DiskLimits disks)
+    BackgroundTaskContext context, DiskSpaceAccount? diskSpace, ProblemRegistry problems, DiskLimits disks)
 {
     /// <summary>
     /// The percentage of each quota that live data may reach. It is below the 75 % at which early compaction starts, so that compaction has

@@ -25,7 +25,7 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// a shortage, and the cluster keeps accepting writes.
 /// </remarks>
 internal sealed class SpaceAlarms(
-    BackgroundTaskContext context, StorageOptions storageOptions, MemberHealth health, DiskSpaceMonitor? diskSpace, IPeers peers,
+    BackgroundTaskContext context, StorageOptions storageOptions, MemberHealthView health, DiskSpaceAccount? diskSpace, IPeers peers,
     ProblemRegistry problems, ILogger logger) : IBackgroundTask, IAdmissionCheck
 {
     /// <summary>A command up to this size always fits into the log while space is low.</summary>

@@ -32,7 +32,7 @@ internal sealed record StateRepaired : BackgroundTaskEvent;
 /// See docs/internals/state-machine.md, "Diverged members".
 /// </remarks>
 internal sealed class StateRepair(
-    BackgroundTaskContext context, ServiceStatus serviceStatus, WatchHub watches, SnapshotFiles? snapshotFiles, IPeers peers,
+    BackgroundTaskContext context, WritableServiceStatus serviceStatus, WatchHub watches, SnapshotFiles? snapshotFiles, IPeers peers,
     RevisionCheck revisions, Action? restartEmpty, ProblemRegistry problems, ILogger logger) : IBackgroundTask
 {
     private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(100);

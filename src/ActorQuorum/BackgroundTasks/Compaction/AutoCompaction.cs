@@ -15,8 +15,8 @@ namespace ActorQuorum.BackgroundTasks.Compaction;
 /// but only the leader proposes compactions, and only if there is something to remove, so the log of an idle cluster does not grow.
 /// </summary>
 internal sealed class AutoCompaction(
-    BackgroundTaskContext context, NodeOptions options, MemberHealth health, Func<RevisionGaps> getGaps,
-    DiskSpaceMonitor? diskSpace) : IBackgroundTask
+    BackgroundTaskContext context, NodeOptions options, MemberHealthView health, Func<RevisionGaps> getGaps,
+    DiskSpaceAccount? diskSpace) : IBackgroundTask
 {
     /// <summary>
     /// Old versions of journal keys are compacted early once the store has grown by this many keys, so that they are usually removed before

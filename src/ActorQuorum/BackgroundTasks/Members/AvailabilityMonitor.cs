@@ -13,8 +13,8 @@ namespace ActorQuorum.BackgroundTasks.Members;
 /// fail.
 /// </summary>
 internal sealed class AvailabilityMonitor(
-    BackgroundTaskContext context, ElectionOptions electionOptions, MemberHealth health, ServiceStatus serviceStatus, IPeers peers,
-    RemovalMarker? removalMarker, ProblemRegistry problems) : IBackgroundTask
+    BackgroundTaskContext context, ElectionOptions electionOptions, MemberHealthView health, WritableServiceStatus serviceStatus,
+    IPeers peers, RemovalMarker? removalMarker, ProblemRegistry problems) : IBackgroundTask
 {
     /// <summary>
     /// The grace period before a problem is reported. Members start one after another, and an election takes less time than this even on a

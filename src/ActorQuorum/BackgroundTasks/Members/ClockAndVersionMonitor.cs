@@ -9,7 +9,8 @@ namespace ActorQuorum.BackgroundTasks.Members;
 /// A background task that reports a problem to the operator when another member's clock is skewed, or when a rolling upgrade is unfinished.
 /// Each member's version and clock time are piggybacked on its periodic <see cref="DiskLimit"/> message.
 /// </summary>
-internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context, MemberHealth health, ProblemRegistry problems) : IBackgroundTask
+internal sealed class ClockAndVersionMonitor(
+    BackgroundTaskContext context, MemberHealthView health, ProblemRegistry problems) : IBackgroundTask
 {
     public const string ClockRemedy =
         "Synchronize the clocks, for example with NTP. Certificates and log timestamps depend on them, but the data does not.";

@@ -24,7 +24,7 @@ internal sealed record MeasureSpace;
 /// problems (conditions reported to the operator), so that every member can show them. This works on any node, even without a leader.
 /// </summary>
 internal sealed class MemberStatusPoller(
-    BackgroundTaskContext context, MemberHealth health, ValueStore? valueStore, DiskSpaceMonitor? diskSpace, IPeers peers,
+    BackgroundTaskContext context, MemberHealthView health, ValueStore? valueStore, DiskSpaceAccount? diskSpace, IPeers peers,
     RevisionCheck revisions, ProblemRegistry problems, NodeMetrics metrics) : IBackgroundTask
 {
     /// <summary>The maximum number of concurrent polls. Each open web page has at most one in progress.</summary>

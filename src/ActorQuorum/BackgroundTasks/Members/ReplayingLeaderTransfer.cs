@@ -10,7 +10,7 @@ namespace ActorQuorum.BackgroundTasks.Members;
 /// </summary>
 /// <remarks>The successor has no such backlog, so the leadership cannot move in a circle when all members are replaying.</remarks>
 internal sealed class ReplayingLeaderTransfer(
-    BackgroundTaskContext context, ElectionOptions electionOptions, MemberHealth health) : IBackgroundTask
+    BackgroundTaskContext context, ElectionOptions electionOptions, MemberHealthView health) : IBackgroundTask
 {
     /// <summary>The election timeouts before each attempt. A shorter replay costs the clients less than another election.</summary>
     private const int TimeoutsPerAttempt = 3;

@@ -19,8 +19,8 @@ namespace ActorQuorum.BackgroundTasks.Members;
 /// </list>
 /// </remarks>
 internal sealed class UnhealthyMemberDrainer(
-    BackgroundTaskContext context, ElectionOptions electionOptions, MemberHealth health, ServiceStatus serviceStatus,
-    DiskSpaceMonitor? diskSpace, ProblemRegistry problems) : IBackgroundTask
+    BackgroundTaskContext context, ElectionOptions electionOptions, MemberHealthView health, WritableServiceStatus serviceStatus,
+    DiskSpaceAccount? diskSpace, ProblemRegistry problems) : IBackgroundTask
 {
     /// <summary>
     /// How long a member must be unhealthy before it transfers leadership or is drained. If the other members have the same fault, they

@@ -21,7 +21,7 @@ namespace ActorQuorum.BackgroundTasks.Upgrades;
 /// </list>
 /// </remarks>
 internal sealed class FeatureLevelRollout(
-    BackgroundTaskContext context, MemberHealth health, CommandSet commands, ILogger logger) : IBackgroundTask, IAdmissionCheck
+    BackgroundTaskContext context, MemberHealthView health, CommandSet commands, ILogger logger) : IBackgroundTask, IAdmissionCheck
 {
     private static readonly Hold s_awaitsFirstRaise = new(QuorumError.NoLeader, null, CanWait: true);
 

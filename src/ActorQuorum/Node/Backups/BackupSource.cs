@@ -7,4 +7,4 @@ namespace ActorQuorum.Node.Backups;
 /// <param name="Replica">The member's state.</param>
 /// <param name="DataDisk">The free space on the disk of its data directory, which the backups may share.</param>
 /// <param name="Problems">Where failed backups are reported.</param>
-internal sealed record BackupSource(ReplicaView Replica, DiskSpaceMonitor? DataDisk, ProblemRegistry Problems);
+internal sealed record BackupSource(ReplicaView Replica, DiskSpaceAccount? DataDisk, ProblemRegistry Problems);

@@ -39,7 +39,7 @@ internal sealed class BackupWriter(
     /// <param name="cancellationToken">Cancels the copy.</param>
     /// <exception cref="IOException">The disk has too little free space, or the file cannot be written or verified.</exception>
     /// <exception cref="QuorumException">The node cannot supply the rest of the snapshot.</exception>
-    public StoredBackup Write(HeldSnapshot export, ulong incarnation, DiskSpaceMonitor? dataDisk, CancellationToken cancellationToken)
+    public StoredBackup Write(HeldSnapshot export, ulong incarnation, DiskSpaceAccount? dataDisk, CancellationToken cancellationToken)
     {
         var takenAt = time.GetUtcNow();
         AtomicFile.CreateDirectory(folder.Directory, isPrivate: true);
@@ -110,7 +110,7 @@ internal sealed class BackupWriter(
     /// Throws if the rest of the backup does not fit. <paramref name="dataDisk"/> is null unless the backup shares the data directory's
     /// disk. In that case, enough space must remain for background maintenance, for the log, and for the store to double.
     /// </summary>
-    private void RequireFreeSpace(long sizeBytes, long unwrittenBytes, DiskSpaceMonitor? dataDisk)
+    private void RequireFreeSpace(long sizeBytes, long unwrittenBytes, DiskSpaceAccount? dataDisk)
     {
         var reservedBytes = dataDisk is null
             ? 0

@@ -228,7 +228,7 @@ public sealed partial class SimulatedNode
 
     internal WatchHub Watches => Store.Watches;
 
-    internal DiskSpaceMonitor DiskSpace => Actors!.Replica.Disk!;
+    internal DiskSpaceAccount DiskSpace => Actors!.Replica.Disk!;
 
     internal LimitOptions Limits => _options.Limits;
 

@@ -43,7 +43,7 @@ internal static class TestReplica
 
     public static Replica Create(
         IPeers peers, NodeOptions? options = null, KeyValueStore? store = null, ulong seed = 0, SnapshotFiles? snapshots = null,
-        ILogger? logger = null, LiveStorage? storage = null, MemoryBudget? memory = null, DiskSpaceMonitor? gauge = null)
+        ILogger? logger = null, LiveStorage? storage = null, MemoryBudget? memory = null, DiskSpaceAccount? gauge = null)
     {
         var identity = new ClusterIdentity(1, s_members[0], s_members);
         store ??= new();

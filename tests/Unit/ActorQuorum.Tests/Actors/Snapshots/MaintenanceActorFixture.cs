@@ -44,7 +44,7 @@ internal sealed class MaintenanceActorFixture
 
     public SimulatedDisk Disk { get; }
 
-    public DiskSpaceMonitor Gauge { get; }
+    public DiskSpaceAccount Gauge { get; }
 
     public SnapshotFiles Snapshots { get; }
 

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Replicas;
 
 /// <summary>The state that the NodeActor's background tasks publish. Others read it through the <see cref="ReplicaView"/>.</summary>
-internal sealed class ServiceStatus
+internal sealed class WritableServiceStatus
 {
     /// <summary>How many more voters may fail.</summary>
     public int SpareVoters { get; set; }

@@ -35,7 +35,7 @@ internal readonly record struct DiskUse(long OwnBytes, long FileBytes, long Stor
 /// <para>Measurements are cached, and are repeated sooner when much is written. Only the StorageActor measures, but any thread can read the
 /// properties. See docs/reference/capacity.md, "Disk space".</para>
 /// </remarks>
-internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long reserveBytes, TimeProvider time)
+internal sealed class DiskSpaceAccount(IFileSystem files, string directory, long reserveBytes, TimeProvider time)
 {
     /// <summary>A disk of this size or more counts as unlimited. The simulator's disks have this size unless a test sets one.</summary>
     private const long UnlimitedBytes = 1L << 60;

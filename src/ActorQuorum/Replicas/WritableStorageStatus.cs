@@ -4,7 +4,7 @@ using ActorQuorum.StateMachine.Views;
 namespace ActorQuorum.Replicas;
 
 /// <summary>The state that the StorageActor and its disk thread publish. Others read it through the <see cref="ReplicaView"/>.</summary>
-internal sealed class StorageStatus(PublishedState initialState)
+internal sealed class WritableStorageStatus(PublishedState initialState)
 {
     private volatile PublishedState _state = initialState;
     private volatile DiskSpace _diskSpace;

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Replicas;
 
 /// <summary>The state that the MaintenanceActor publishes. Others read it through the <see cref="ReplicaView"/>.</summary>
-internal sealed class MaintenanceStatus
+internal sealed class WritableMaintenanceStatus
 {
     /// <summary>The size of the value files at the last measurement.</summary>
     public long ValueFilesBytes { get; set; }

@@ -10,7 +10,7 @@ namespace ActorQuorum.Replicas;
 /// The state that the ElectionActor publishes: the status of the Raft core, and the members. Others read it through the
 /// <see cref="ReplicaView"/>.
 /// </summary>
-internal sealed class ElectionStatus
+internal sealed class WritableElectionStatus
 {
     private readonly ulong _clusterId;
     private readonly MemberId _self;
@@ -28,7 +28,7 @@ internal sealed class ElectionStatus
     /// <param name="clusterId">The ID of the node's cluster.</param>
     /// <param name="identity">The node, and the members from its settings or from its join.</param>
     /// <param name="stored">The latest configuration in the data directory, which takes precedence over those members.</param>
-    public ElectionStatus(ulong clusterId, ClusterIdentity identity, Membership stored)
+    public WritableElectionStatus(ulong clusterId, ClusterIdentity identity, Membership stored)
     {
         _clusterId = clusterId;
         _self = identity.Self.Id;

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Replicas;
 
 /// <summary>The state that a node publishes while it starts and stops. Others read it through the <see cref="ReplicaView"/>.</summary>
-internal sealed class LifecycleStatus
+internal sealed class WritableLifecycleStatus
 {
     private volatile bool _isStopping;
 

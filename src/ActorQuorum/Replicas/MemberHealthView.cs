@@ -12,7 +12,8 @@ namespace ActorQuorum.Replicas;
 /// This is the one place where problems are input, because a node knows the health of the others only from the problems that they report.
 /// It judges itself by the same reports, so that all members come to the same conclusion.
 /// </remarks>
-internal sealed class MemberHealth(ReplicaView replica, IPeers peers, ProblemRegistry problems, DiskSpaceMonitor? diskSpace, int ownLevel)
+internal sealed class MemberHealthView(
+    ReplicaView replica, IPeers peers, ProblemRegistry problems, DiskSpaceAccount? diskSpace, int ownLevel)
 {
     /// <summary>The first reason for which this node should be drained, or null.</summary>
     public ProblemKind? DrainCause => problems.DrainCause?.Kind;
