@@ -13,9 +13,6 @@ internal sealed record StoreResponse(ResponseHeaderValue Header, ReadOnlyMemory<
 {
     public static Marshaller<StoreResponse> Marshaller { get; } = new(Write, static _ => throw new NotSupportedException());
 
-    /// <summary>A few encoded fields that precede the payload.</summary>
-    public ReadOnlyMemory<byte> Prefix { get; init; }
-
     /// <summary>
     /// gRPC needs the whole payload in order to announce the message length, whereas the JSON gateway must get only the written part, which
     /// it parses.
@@ -26,11 +23,10 @@ internal sealed record StoreResponse(ResponseHeaderValue Header, ReadOnlyMemory<
     private static void Write(StoreResponse response, SerializationContext context)
     {
         var headerBytes = response.Header.FieldSize;
-        context.SetPayloadLength(headerBytes + response.Prefix.Length + response.Payload.Length);
+        context.SetPayloadLength(headerBytes + response.Payload.Length);
         var writer = context.GetBufferWriter();
         response.Header.WriteField(writer.GetSpan(headerBytes)[..headerBytes]);
         writer.Advance(headerBytes);
-        writer.Write(response.Prefix.Span);
         writer.Write(response.Payload.Span[..response.WrittenBytes]);
         context.Complete();
     }

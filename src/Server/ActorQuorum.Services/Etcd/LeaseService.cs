@@ -56,7 +56,9 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
             : time;
         if (time is null || keys is null) return Respond(LeaseResponses.Encode(request.ID, -1), node.Header().Revision, context);
-        return Respond(request.Keys ? keys.Payload : default, keys.Revision, context) with { Prefix = time.Payload };
+
+        // Concatenating two protobuf messages merges their fields.
+        return Respond(request.Keys ? (byte[])[.. time.Payload.Span, .. keys.Payload.Span] : time.Payload, keys.Revision, context);
     }
 
     /// <summary>Implements LeaseLeases.</summary>
