@@ -88,7 +88,9 @@ internal static class UserBugs
         cluster.StartProgram("writer", program => RepeatAsync(program, async () => acknowledged = await program.Store.PutAsync("k", "v")));
         cluster.StartProgram("reader", program => RepeatAsync(program, async () =>
         {
+            // A healthy follower learns of a commit with the next heartbeat, so only a fault makes this read stale.
             var known = acknowledged;
+            await Task.Delay(s_second / 5, program.Time);
             var entry = await program.Store.GetAsync("k", isCorrect ? Consistency.Linearizable : Consistency.Serializable);
             (entry?.ModRevision ?? 0).ShouldBeGreaterThanOrEqualTo(known);
         }));

@@ -95,7 +95,8 @@ public sealed class DiscardValuesTests
     public async Task A_write_that_a_running_member_has_applied_is_kept_or_discarded_everywhere(bool isAppliedAfterTheSurvey)
     {
         await using var cluster = new UncachedCluster(3);
-        await cluster.StartAllAsync(options => options.Name == "n3" ? options with { Election = new() { Priority = 0 } } : options);
+        await cluster.StartAllAsync(options =>
+            options with { Election = new() { Timeout = Leadership.SteadyTimeout, Priority = options.Name == "n3" ? 0 : 1 } });
         if (isAppliedAfterTheSurvey)
         {
             // Make n3 a learner, because a blocked leader transfers leadership, and a leader that has applied the write keeps it.
