@@ -4,7 +4,7 @@ using ActorQuorum.Locks;
 using ActorQuorum.Server.Dashboard.Wire;
 using Google.Protobuf;
 using Grpc.Core;
-using static ActorQuorum.Etcd.RangeRequest.Types;
+using static ActorQuorum.Server.Dashboard.Wire.Locks;
 
 namespace ActorQuorum.Benchmarks.Scale.Cases;
 
@@ -42,18 +42,15 @@ internal static class PageCases
             await LeaseCases.GrantWithKeysAsync(trial);
             await MeasureRefreshesAsync(trial, () => ReadLeasesAsync(trial));
         }),
+
+        // An item is a waiter here, because the node reads every leased key to find the locks.
         new("page-locks", 200, Via.Page, async trial =>
         {
             var locks = trial.Own(new QuorumLocks(trial.Store));
             for (var waiter = 0; waiter < trial.Size; waiter++) _ = locks.AcquireAsync(trial.Name, trial.Ended);
             await trial.WaitUntilAsync(async () => await trial.Store.CountAsync(trial.AllKeys) == trial.Size);
-            var oldest = new RangeRequest(KeyCases.Select(trial.AllKeys))
-            {
-                SortTarget = SortTarget.Create, SortOrder = SortOrder.Ascend, Limit = 20, Serializable = true,
-            };
-            var request = new TxnRequest { Success = { new RequestOp { RequestRange = oldest } } };
-            await MeasureRefreshesAsync(trial, async () => await trial.KV.TxnAsync(request));
-        }),
+            await trial.RepeatAsync(async () => await new LocksClient(trial.Calls).ListAsync(new()));
+        }) { RunsOnEtcd = false },
 
         // journal/reads.js
         JournalCases.Create("page-journal-ids", 2000, Via.Page, async trial =>
