@@ -63,15 +63,19 @@ internal sealed class DiskAccountingChecks(PressureContext context, PressureFaul
         var deadline = context.Now + within;
         var changedAt = context.Now;
         var files = ListFiles();
+        var processes = ListProcesses();
         var mostFreeBytes = _cluster.Nodes.ToDictionary(node => node, _ => 0L);
         while (context.Now - changedAt < s_idleTime)
         {
             if (context.Now >= deadline) return false;
             _cluster.RunFor(s_samplePeriod);
             var current = ListFiles();
-            var hasChanged = !current.SequenceEqual(files) || _cluster.Nodes.Any(IsUnsettled);
+
+            // A node can crash and restart between two samples, and has then not measured its disk yet.
+            var hasRestarted = !processes.SequenceEqual(ListProcesses());
+            var hasChanged = hasRestarted || !current.SequenceEqual(files) || _cluster.Nodes.Any(IsUnsettled);
             if (hasChanged) changedAt = context.Now;
-            files = current;
+            (files, processes) = (current, ListProcesses());
             foreach (var node in _cluster.Nodes)
                 mostFreeBytes[node] = Math.Max(hasChanged ? 0 : mostFreeBytes[node], node.Disk.GetFreeBytes(node.ValueDirectory));
         }
@@ -104,6 +108,8 @@ internal sealed class DiskAccountingChecks(PressureContext context, PressureFaul
         var isMerging = index.Older.All.Any(layer => layer is SortedRun { PendingInputs: > 0 });
         return isMerging || index.Journals.LastChange > index.Journals.Compacted;
     }
+
+    private List<object?> ListProcesses() => [.. _cluster.Nodes.Select(node => node.Actors)];
 
     private List<(string Path, int Length)> ListFiles() =>
         [.. _cluster.Nodes.SelectMany(node => node.Disk.FilesUnder(node.ValueDirectory))];

@@ -47,6 +47,10 @@ public sealed class PressureRunTests
 
     [Fact]
     [Trait("Length", "long")]
+    public void A_node_that_has_just_restarted_does_not_count_as_idle() => Run(1500198, LoadKind.Fill, AdverseCondition.Crashes);
+
+    [Fact]
+    [Trait("Length", "long")]
     public void The_nodes_allow_the_wide_transactions_of_a_shape() =>
         Run(1798729621005, LoadKind.Churn).Shape.PutsPerRequest.ShouldBeGreaterThan(LoadShape.UsualTxnOperations);
 
