@@ -38,8 +38,20 @@ func (c Cluster) CPUSeconds() float64 {
 	return c.sumStatFields(userTimeField, systemTimeField) / ticksPerSecond
 }
 
-// VoluntarySwitches returns how often the living threads of all servers have gone to sleep so far.
-func (c Cluster) VoluntarySwitches() (sum float64) {
+// Switches holds how often each living thread has gone to sleep so far.
+type Switches map[string]float64
+
+// Since returns the number of switches after an earlier count. It misses those of a thread that has ended meanwhile.
+func (s Switches) Since(earlier Switches) (sum float64) {
+	for thread, count := range s {
+		sum += count - earlier[thread]
+	}
+	return sum
+}
+
+// VoluntarySwitches counts the switches of the threads of all servers.
+func (c Cluster) VoluntarySwitches() Switches {
+	switches := Switches{}
 	for _, pid := range c.pids {
 		threads, err := filepath.Glob("/proc/" + pid + "/task/*/status")
 		Must(err)
@@ -49,11 +61,11 @@ func (c Cluster) VoluntarySwitches() (sum float64) {
 			if _, rest, found := strings.Cut(string(status), "\nvoluntary_ctxt_switches:"); found {
 				count, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
 				Must(err)
-				sum += count
+				switches[thread] = count
 			}
 		}
 	}
-	return sum
+	return switches
 }
 
 // MeanResidentMiB returns the mean resident set size of the servers.

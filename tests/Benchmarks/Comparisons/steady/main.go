@@ -103,7 +103,7 @@ func (s *store) run(l load, duration time.Duration, m *measurement) {
 	}
 	m.seconds += time.Since(start).Seconds()
 	m.cpuSeconds += s.CPUSeconds() - cpuBefore
-	m.switches += s.VoluntarySwitches() - switchesBefore
+	m.switches += s.VoluntarySwitches().Since(switchesBefore)
 }
 
 // sendAtRate starts requests at exponentially distributed intervals, and returns when all have completed.
