@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
-using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
 using Google.Protobuf;
 
@@ -30,8 +29,8 @@ internal readonly record struct StoreWatchRequest(KeyInterval Keys, long FromRev
     public WatchKind Kind { get; init; }
 
     /// <summary>
-    /// For a watch on a lock's queue, the <see cref="LockWaiter.Prefix"/> of the caller's waiters. With it, a node wakes only the next
-    /// holder of the lock instead of every waiting process.
+    /// For a watch on a lock's queue, the key prefix that the caller's waiters share. With this prefix, a node wakes only the next holder
+    /// of the lock instead of every waiting process.
     /// </summary>
     public ByteString? WaiterPrefix { get; init; }
 }
