@@ -24,6 +24,13 @@ internal sealed partial class RaftInstance
     /// <summary>Sends a call to the actors. Await the result exactly once, which also releases the permit.</summary>
     public ValueTask<CommandResult> AskAsync(in LocalCall call, PendingRequestLimiter.Permit? permit = null)
     {
+        // A shutdown fails all open requests with an unknown outcome, so a request that comes after the end must not be opened.
+        if (HasEnded)
+        {
+            permit?.Dispose();
+            return ValueTask.FromException<CommandResult>(CreateRejection("the node has stopped"));
+        }
+
         try
         {
             var request = _requestPool.Rent();

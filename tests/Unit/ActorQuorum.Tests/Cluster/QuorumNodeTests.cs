@@ -149,17 +149,17 @@ public sealed class QuorumNodeTests : IAsyncLifetime
         var log = Path.Combine(_directory, "n1", "log");
         Directory.Move(log, log + "-aside");
 
-        // The current log segment is full, and the next one cannot be created.
+        // The first write fills the log's segment, and the next segment cannot be created. The second write does not wait for the first,
+        // because one of the node's own entries could stop the node in between.
         var large = Put("b", new string('x', 100_000));
-        var refused = await Should.ThrowAsync<QuorumException>(async () =>
-        {
-            for (var i = 0; i < 2; i++) await node.ProposeAsync(large);
-        });
+        var refused = await Should.ThrowAsync<QuorumException>(() => Task.WhenAll(node.ProposeAsync(large), node.ProposeAsync(large)));
 
         refused.Error.ShouldBe(QuorumError.OutcomeUnknown);
         (await Should.ThrowAsync<IOException>(() => node.Completion)).Message.ShouldContain(log);
-        (await Should.ThrowAsync<QuorumException>(() => node.ProposeAsync(large))).Error.ShouldBe(QuorumError.Stopped);
-        await node.StopAsync();
+        var stopping = node.StopAsync();
+        do (await Should.ThrowAsync<QuorumException>(() => node.ProposeAsync(large))).Error.ShouldBe(QuorumError.Stopped);
+        while (!stopping.IsCompleted);
+        await stopping;
         Directory.Move(log + "-aside", log);
         (await CountKeysAsync(await StartAsync(members[0], members, new()), Consistency.Linearizable)).ShouldBeGreaterThan(0);
     }
