@@ -59,7 +59,7 @@ public sealed class BusyClientTests
     [InlineData(false)]
     public async Task A_client_moves_to_the_leader_and_away_when_it_fails(bool prefersLeader)
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
         var leader = await cluster.LeaderAsync();
         await using var near = await ServerFixture.StartAsync(cluster.Nodes.First(node => node != leader), "127.0.0.1:0");
         await using var far = await ServerFixture.StartAsync(leader, "127.0.0.1:0");
@@ -78,7 +78,7 @@ public sealed class BusyClientTests
     [Trait("Length", "medium")]
     public async Task The_watch_of_a_lock_moves_to_the_leader_and_away_when_it_fails_and_reports_each_change_once()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
         var leader = await cluster.LeaderAsync();
         await using var near = await ServerFixture.StartAsync(cluster.Nodes.First(node => node != leader), "127.0.0.1:0");
         await using var far = await ServerFixture.StartAsync(leader, "127.0.0.1:0");

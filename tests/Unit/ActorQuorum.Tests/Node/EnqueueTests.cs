@@ -60,7 +60,7 @@ public sealed class EnqueueTests
     public async Task A_command_that_the_leader_does_not_know_is_not_logged()
     {
         // Only one follower will have the processor.
-        await using var cluster = await InMemoryCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
         var leader = await cluster.LeaderAsync();
         var name = cluster.Nodes.First(node => node != leader).Status.Self.Name;
         await cluster[name].StopAsync();
@@ -76,7 +76,7 @@ public sealed class EnqueueTests
     [Fact]
     public async Task A_returning_member_with_an_old_build_gets_the_writes_of_a_processor()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender);
+        await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender, electionTimeout: Leadership.SteadyTimeout);
         var leader = await cluster.LeaderAsync();
         var old = cluster.Nodes.First(node => node != leader).Status.Self.Name;
         await Eventually.ShouldBeAsync(() => leader.Status.FeatureLevel >= FeatureLevel.Outcomes, "the level rises");
