@@ -60,6 +60,9 @@ internal sealed class IntendedCluster
     /// <summary>Whether a member has started from an old file backup, after which a member may stop to protect its newer data.</summary>
     public bool WasRolledBack { get; set; }
 
+    /// <summary>For each cluster that had replaced this one, when the operator first put this cluster's files back afterwards.</summary>
+    public Dictionary<IntendedCluster, TimeSpan> RolledBackAfter { get; } = [];
+
     /// <summary>The keys that members had applied when they stopped.</summary>
     public HashSet<string> KeysOfStoppedMembers { get; } = [];
 

@@ -50,7 +50,10 @@ internal sealed class OperatorConsole(Datacenter datacenter, SplitBrainOracle or
         foreach (var machine in machines)
         {
             machine.Mount(FileBackups[machine].Copy(datacenter.NextSeed()));
-            machine.Directory.Cluster!.WasRolledBack = true;
+            var cluster = machine.Directory.Cluster!;
+            cluster.WasRolledBack = true;
+            foreach (var successor in datacenter.Clusters.Where(other => other != cluster && other.Continues(cluster)))
+                cluster.RolledBackAfter.TryAdd(successor, datacenter.Host.Now);
         }
 
         foreach (var machine in machines) machine.TurnOn();
