@@ -30,7 +30,11 @@ internal static class WatchCases
         {
             var from = await GetNextRevisionAsync(trial);
             await trial.FillAsync();
-            await trial.RepeatAsync(async () => await await OpenAsync(trial, [trial.AllKeys], from, trial.Size));
+
+            // Each run has its own range, because a node shares the batches of equal watches for a second, if they are few enough.
+            var runs = 0;
+            await trial.RepeatAsync(async () =>
+                await await OpenAsync(trial, [StoreRange.Between(trial.Prefix, $"{trial.Prefix}z{runs++}")], from, trial.Size));
         }),
         Resume("watch-resume-keys", key => StoreRange.Of(key)),
         Resume("watch-resume-prefixes", key => StoreRange.StartingWith(key)),
