@@ -25,16 +25,11 @@ internal sealed class InvariantSet
     private readonly RequestNumbersAreNotReused _requestNumbers = new();
     private readonly OnlyFaultsDamageValues _values;
     private readonly OnlyDamageIsRepaired _repairs;
-    private readonly ReadFilesStay _readFiles = new();
+    private readonly OneVotePerMember _votes = new();
+    private readonly LeaseDecisionsStayInTheirTerm _leaseDecisions;
 
-    /// <summary>
-    /// The invariants that see every input and every batch of effects of a Raft state machine. Keep this list short, because it is on the
-    /// hot path.
-    /// </summary>
-    private readonly List<ClusterInvariant> _perStep;
-
-    /// <summary>The Raft state of each node after its previous step, by node number.</summary>
-    private readonly SortedDictionary<int, CoreView> _lastViews = [];
+    /// <summary>The checks of each node's current process, by node number.</summary>
+    private readonly Dictionary<int, ProcessInvariants> _processes = [];
 
     /// <summary>
     /// Creates the invariants. The caller may add to <paramref name="nodes"/> later. For a cluster that was created from another cluster's
@@ -48,12 +43,7 @@ internal sealed class InvariantSet
         Renewals = new(nodes, simulation);
         Writes = new(Committed, Coverage);
         _repairs = new(nodes, Coverage);
-        _perStep =
-        [
-            new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten(),
-            new OneVotePerMember(), new DurableIndexIsOnDisk(Coverage), new HungDiskIsReported(Coverage), new FollowerTrustsOnlyItsLeader(),
-            new OnlyNeededSnapshotsAreInstalled(Coverage), new LeaseDecisionsStayInTheirTerm(Coverage), new EntriesReadEqualLog(Coverage),
-        ];
+        _leaseDecisions = new(Coverage);
         _all =
         [
             new ElectionSafety(), new ElectedByMajority(Coverage), new ReplicatedEntriesAreDurable(nodes), new LeaderAppendOnly(),
@@ -63,8 +53,7 @@ internal sealed class InvariantSet
             Snapshots = new(Committed, Coverage), new OneChangeInFlight(Coverage), new LatestConfigurationIsUsed(),
             new ConfigurationsOverlap(Committed, Coverage), new LostDiskStartsEmpty(),
             Leases = new(Committed, simulation, Coverage),
-            Features = new(nodes, Committed, Coverage), _requestNumbers, _values = new(Coverage.Values), _readFiles,
-            .. _perStep,
+            Features = new(nodes, Committed, Coverage), _requestNumbers, _values = new(Coverage.Values), _votes,
         ];
     }
 
@@ -100,7 +89,6 @@ internal sealed class InvariantSet
     {
         AllowsForks = true;
         _all.Clear();
-        _perStep.Clear();
     }
 
     public void Add(ClusterInvariant invariant) => _all.Add(invariant);
@@ -116,11 +104,12 @@ internal sealed class InvariantSet
         Snapshots.CheckNewSnapshot(node);
         _values.Check(node);
         _repairs.Check(node);
-        _readFiles.Check(node);
-        var before = _lastViews.GetValueOrDefault(node.Number);
+        var process = GetProcess(node);
+        process.ReadFiles.Check(node);
+        var before = process.LastView;
         var now = CoreView.Of(node.Core);
         if (now == before) return;
-        _lastViews[node.Number] = now;
+        process.LastView = now;
         _simulation.Trace.Add(
             _simulation.Now, TraceKind.State, node.Number, now.Term, (long)now.Role, now.LastIndex, now.CommitIndex);
         Coverage.Changed(before, now);
@@ -129,13 +118,15 @@ internal sealed class InvariantSet
 
     public void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
-        foreach (var invariant in _perStep) invariant.Handled(node, now, input);
+        if (AllowsForks) return;
+        foreach (var invariant in GetProcess(node).PerStep) invariant.Handled(node, now, input);
     }
 
     public void TurnEnded(SimulatedNode node, Effects effects)
     {
         Recorder?.TurnEnded(node, effects);
-        foreach (var invariant in _perStep) invariant.TurnEnded(node, effects);
+        if (!AllowsForks)
+            foreach (var invariant in GetProcess(node).PerStep) invariant.TurnEnded(node, effects);
         if (effects.Configuration is { Latest.IsJoint: true } && node.Core.Role != Role.Leader) JointConfigurationReceived?.Invoke();
     }
 
@@ -165,12 +156,39 @@ internal sealed class InvariantSet
     public void Crashed(SimulatedNode node)
     {
         Recorder?.Stopped(node);
-        _lastViews.Remove(node.Number);
+        _processes.Remove(node.Number);
         foreach (var invariant in _all) invariant.Crashed(node);
     }
 
     public void Wiped(SimulatedNode node)
     {
         foreach (var invariant in _all) invariant.Wiped(node);
+    }
+
+    private ProcessInvariants GetProcess(SimulatedNode node) =>
+        _processes.TryGetValue(node.Number, out var process) ? process : _processes[node.Number] = new(this);
+
+    /// <summary>
+    /// The invariants of one process of a node. A crash discards them, so the fields of an invariant that is created here describe only
+    /// that process.
+    /// </summary>
+    private sealed class ProcessInvariants(InvariantSet shared)
+    {
+        /// <summary>The Raft state after the previous step.</summary>
+        public CoreView LastView { get; set; }
+
+        public ReadFilesStay ReadFiles { get; } = new();
+
+        /// <summary>
+        /// The invariants that see every input and every batch of effects of the Raft state machine. Keep this list short, because it is on
+        /// the hot path.
+        /// </summary>
+        public ClusterInvariant[] PerStep { get; } =
+        [
+            new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten(),
+            shared._votes, new DurableIndexIsOnDisk(shared.Coverage), new HungDiskIsReported(shared.Coverage),
+            new FollowerTrustsOnlyItsLeader(), new OnlyNeededSnapshotsAreInstalled(shared.Coverage), shared._leaseDecisions,
+            new EntriesReadEqualLog(shared.Coverage),
+        ];
     }
 }

@@ -10,7 +10,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 /// </summary>
 internal sealed class ReadsConfirmedByMajority : ClusterInvariant
 {
-    private readonly SortedDictionary<int, Leadership> _leaderships = [];
+    private Leadership? _leadership;
 
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
@@ -47,8 +47,6 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         leadership.LastIndex = node.Core.Log.LastIndex;
     }
 
-    public override void Crashed(SimulatedNode node) => _leaderships.Remove(node.Number);
-
     /// <summary>
     /// Checks that a majority has acknowledged the heartbeat round. If the configuration changed in this turn (batch of inputs), a majority
     /// of either configuration is enough, because the read may have been confirmed before or after the change.
@@ -73,8 +71,8 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
     /// </summary>
     private Leadership GetLeadership(SimulatedNode node, bool keepsTerm = false)
     {
-        if (_leaderships.TryGetValue(node.Number, out var known) && (keepsTerm || known.Term == node.Core.Term)) return known;
-        return _leaderships[node.Number] = new(node.Core.Term);
+        if (_leadership is not null && (keepsTerm || _leadership.Term == node.Core.Term)) return _leadership;
+        return _leadership = new(node.Core.Term);
     }
 
     private sealed class Leadership(long term)

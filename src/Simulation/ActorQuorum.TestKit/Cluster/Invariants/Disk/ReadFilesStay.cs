@@ -10,24 +10,22 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 /// </summary>
 internal sealed class ReadFilesStay : ClusterInvariant
 {
-    private readonly Dictionary<int, TrackedNode> _nodes = [];
+    private readonly Dictionary<string, SnapshotFile> _snapshots = [];
+    private int _diskSteps;
 
     public void Check(SimulatedNode node)
     {
-        if (!_nodes.TryGetValue(node.Number, out var tracked)) _nodes[node.Number] = tracked = new();
-        if (node.Snapshot is { } newest) tracked.Snapshots[newest.Path] = newest;
+        if (node.Snapshot is { } newest) _snapshots[newest.Path] = newest;
 
         // Nothing can have changed unless the disk has performed an operation since the last check.
-        if (tracked.DiskSteps == node.Disk.Steps) return;
-        tracked.DiskSteps = node.Disk.Steps;
-        foreach (var snapshot in tracked.Snapshots.Values)
+        if (_diskSteps == node.Disk.Steps) return;
+        _diskSteps = node.Disk.Steps;
+        foreach (var snapshot in _snapshots.Values)
         {
             if (node.Disk.IsOpen(snapshot.Path)) Check(node, snapshot);
-            else if (snapshot.Path != node.Snapshot?.Path) tracked.Snapshots.Remove(snapshot.Path);
+            else if (snapshot.Path != node.Snapshot?.Path) _snapshots.Remove(snapshot.Path);
         }
     }
-
-    public override void Crashed(SimulatedNode node) => _nodes.Remove(node.Number);
 
     private void Check(SimulatedNode node, SnapshotFile snapshot)
     {
@@ -40,12 +38,5 @@ internal sealed class ReadFilesStay : ClusterInvariant
             if (!existing.Contains(store.Files.GetPath(number)) && !node.Values.WasCorruptedAt(ValueFiles.ToLocation(number, 0)))
                 Require(false, $"{node.Name} has deleted {store.Files.GetPath(number)} while {snapshot.Path} is being read");
         }
-    }
-
-    private sealed class TrackedNode
-    {
-        public Dictionary<string, SnapshotFile> Snapshots { get; } = [];
-
-        public int DiskSteps { get; set; }
     }
 }

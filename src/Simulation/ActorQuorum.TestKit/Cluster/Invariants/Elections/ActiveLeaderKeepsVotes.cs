@@ -8,13 +8,10 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 /// </summary>
 internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
 {
-    private readonly SortedDictionary<int, (long Term, TimeSpan At)> _lastLeaderContact = [];
+    private (long Term, TimeSpan At)? _lastLeaderContact;
 
-    /// <summary>
-    /// The number of pre-votes that each node may grant in its current turn (batch of inputs). The count is kept per node, because turns of
-    /// different nodes can interleave.
-    /// </summary>
-    private readonly SortedDictionary<int, int> _grantable = [];
+    /// <summary>The number of pre-votes that the node may grant in its current turn (batch of inputs).</summary>
+    private int _grantable;
 
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
@@ -23,12 +20,12 @@ internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
         {
             case Received(AppendEntries or Heartbeat) received
                 when received.Message.Term == core.Term && received.Message.From == core.Leader:
-                _lastLeaderContact[node.Number] = (core.Term, now);
+                _lastLeaderContact = (core.Term, now);
                 break;
 
             // Decide for each request, because a message from the leader can arrive between two requests in the same turn.
             case Received(RequestVote { IsPreVote: true }) when !HasActiveLeader(node, now):
-                _grantable[node.Number] = _grantable.GetValueOrDefault(node.Number) + 1;
+                _grantable++;
                 break;
         }
     }
@@ -37,21 +34,14 @@ internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
     {
         var granted = effects.Messages.Count(IsGrant) + (effects.Persist?.OnceDurable.Count(IsGrant) ?? 0);
         Require(
-            granted <= _grantable.GetValueOrDefault(node.Number),
+            granted <= _grantable,
             $"{node.Name} grants a pre-vote in term {node.Core.Term} although it recently heard from its leader {node.Core.Leader}");
-        _grantable.Remove(node.Number);
-    }
-
-    public override void Crashed(SimulatedNode node)
-    {
-        _lastLeaderContact.Remove(node.Number);
-        _grantable.Remove(node.Number);
+        _grantable = 0;
     }
 
     private bool HasActiveLeader(SimulatedNode node, TimeSpan now) =>
         node.Core.Role == Role.Leader
-        || (_lastLeaderContact.TryGetValue(node.Number, out var last)
-            && last.Term == node.Core.Term && now - last.At < node.ElectionTimeout);
+        || (_lastLeaderContact is { } last && last.Term == node.Core.Term && now - last.At < node.ElectionTimeout);
 
     private static bool IsGrant(RaftMessage message) => message is RequestVoteReply { IsPreVote: true, IsGranted: true };
 }

@@ -9,22 +9,20 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 /// </summary>
 internal sealed class FollowerTrustsOnlyItsLeader : ClusterInvariant
 {
-    private readonly Dictionary<int, (long Term, long Index)> _verified = [];
+    private long _term;
+    private long _verified;
 
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
         if (input is not (Received(AppendEntries or Heartbeat) or SnapshotArrived or SnapshotInstalled)) return;
         var core = node.Core;
-        var known = _verified.GetValueOrDefault(node.Number);
-        var verified = known.Term == core.Term ? known.Index : 0;
+        if (_term != core.Term) _verified = 0;
+        _term = core.Term;
         if (input is Received(AppendEntries append) && append.Term == core.Term
             && core.Log.Matches(append.PreviousIndex, append.PreviousTerm))
-            verified = Math.Max(verified, append.PreviousIndex + append.Entries.Length);
-        _verified[node.Number] = (core.Term, verified);
+            _verified = Math.Max(_verified, append.PreviousIndex + append.Entries.Length);
         if (core.Role != Role.Follower || core.Leader.IsNone || core.VerifiedIndex <= core.CommitIndex) return;
-        if (core.VerifiedIndex > Math.Min(verified, core.Log.LastIndex))
-            Require(false, $"{node.Name} trusts entry {core.VerifiedIndex}, but the leader of term {core.Term} verified only {verified}");
+        if (core.VerifiedIndex > Math.Min(_verified, core.Log.LastIndex))
+            Require(false, $"{node.Name} trusts entry {core.VerifiedIndex}, but the leader of term {core.Term} verified only {_verified}");
     }
-
-    public override void Crashed(SimulatedNode node) => _verified.Remove(node.Number);
 }

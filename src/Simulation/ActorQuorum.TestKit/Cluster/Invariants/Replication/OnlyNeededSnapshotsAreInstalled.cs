@@ -13,7 +13,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 /// </remarks>
 internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) : ClusterInvariant
 {
-    private readonly SortedSet<int> _receivedUnneeded = [];
+    private bool _hasReceivedUnneeded;
 
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
@@ -36,14 +36,13 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
         var cannotUseOwnLog = replica.NeedsReplacementState || replica.LastProcessIndex > node.AppliedIndex;
         if (isNeeded && cannotUseOwnLog && term >= node.Core.Term) return;
         coverage.UnneededSnapshots++;
-        _receivedUnneeded.Add(node.Number);
+        _hasReceivedUnneeded = true;
     }
 
     public override void TurnEnded(SimulatedNode node, Effects effects)
     {
-        if (_receivedUnneeded.Count > 0 && _receivedUnneeded.Remove(node.Number) && effects.InstallSnapshot is { } snapshot)
+        if (_hasReceivedUnneeded && effects.InstallSnapshot is { } snapshot)
             Require(false, $"{node.Name} installs a snapshot up to entry {snapshot.Index} that it does not need");
+        _hasReceivedUnneeded = false;
     }
-
-    public override void Crashed(SimulatedNode node) => _receivedUnneeded.Remove(node.Number);
 }
