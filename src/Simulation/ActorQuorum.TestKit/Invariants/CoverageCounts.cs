@@ -146,51 +146,8 @@ public record CoverageCounts
     public void Add(CoverageCounts other)
     {
         ArgumentNullException.ThrowIfNull(other);
-        Elections += other.Elections;
-        JointElections += other.JointElections;
-        StepDowns += other.StepDowns;
-        Truncations += other.Truncations;
-        Commits += other.Commits;
-        CrashesMidWrite += other.CrashesMidWrite;
-        Faults += other.Faults;
-        PartitionsHealed += other.PartitionsHealed;
-        CleanStops += other.CleanStops;
-        Wipes += other.Wipes;
-        DamageRefused += other.DamageRefused;
-        Repairs += other.Repairs;
-        FlippedBits += other.FlippedBits;
-        Snapshots += other.Snapshots;
-        Installs += other.Installs;
-        SnapshotsCut += other.SnapshotsCut;
-        ChunksDamaged += other.ChunksDamaged;
-        ChunksMisread += other.ChunksMisread;
-        Solos += other.Solos;
-        AnsweredAlone += other.AnsweredAlone;
-        Resets += other.Resets;
-        Changes += other.Changes;
-        JointChanges += other.JointChanges;
-        Joins += other.Joins;
-        Installations += other.Installations;
-        ReleasesTooOld += other.ReleasesTooOld;
-        UpgradesNeeded += other.UpgradesNeeded;
-        DuplicateWrites += other.DuplicateWrites;
-        OldCopies += other.OldCopies;
-        HungDisks += other.HungDisks;
-        Restores += other.Restores;
-        UnneededSnapshots += other.UnneededSnapshots;
-        LateAcknowledgements += other.LateAcknowledgements;
-        StaleLeaseDecisions += other.StaleLeaseDecisions;
+        Counters.Add(this, other);
         Values.Add(other.Values);
-        Answered += other.Answered;
-        AnsweredByNewcomers += other.AnsweredByNewcomers;
-        Unknown += other.Unknown;
-        LeasesGranted += other.LeasesGranted;
-        KeepAlives += other.KeepAlives;
-        LeasesExpired += other.LeasesExpired;
-        LocksTaken += other.LocksTaken;
-        Watches += other.Watches;
-        Watched += other.Watched;
-        WatchesCompacted += other.WatchesCompacted;
     }
 
     /// <summary>

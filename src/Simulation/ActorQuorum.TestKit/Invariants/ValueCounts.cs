@@ -42,19 +42,5 @@ internal sealed record ValueCounts
     /// <summary>Snapshots that a node accepted because a corrupt value kept it from applying its log.</summary>
     public long SnapshotsForBlockedNodes { get; set; }
 
-    public void Add(ValueCounts other)
-    {
-        SnapshotsWithReferences += other.SnapshotsWithReferences;
-        FileLists += other.FileLists;
-        ExpandedTransfers += other.ExpandedTransfers;
-        EntriesReadToApply += other.EntriesReadToApply;
-        EntriesReadForFollowers += other.EntriesReadForFollowers;
-        TornFiles += other.TornFiles;
-        FailedFlushes += other.FailedFlushes;
-        FullDisks += other.FullDisks;
-        InterruptedReclaims += other.InterruptedReclaims;
-        CorruptedFiles += other.CorruptedFiles;
-        Repaired += other.Repaired;
-        SnapshotsForBlockedNodes += other.SnapshotsForBlockedNodes;
-    }
+    public void Add(ValueCounts other) => Counters.Add(this, other);
 }

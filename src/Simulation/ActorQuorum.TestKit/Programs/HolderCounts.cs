@@ -1,3 +1,5 @@
+using ActorQuorum.TestKit.Invariants;
+
 namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
@@ -26,14 +28,5 @@ internal sealed record HolderCounts
     /// <summary>The number of steps and messages in which a holder did work that relies on the lock.</summary>
     public long WorkSteps { get; set; }
 
-    public void Add(HolderCounts other)
-    {
-        Taken += other.Taken;
-        Changed += other.Changed;
-        Lost += other.Lost;
-        Paused += other.Paused;
-        ReplacedWhilePaused += other.ReplacedWhilePaused;
-        Evicted += other.Evicted;
-        WorkSteps += other.WorkSteps;
-    }
+    public void Add(HolderCounts other) => Counters.Add(this, other);
 }

@@ -1,3 +1,5 @@
+using ActorQuorum.TestKit.Invariants;
+
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
@@ -48,17 +50,6 @@ public record VotingCoverage
     public void Add(VotingCoverage other)
     {
         ArgumentNullException.ThrowIfNull(other);
-        Masterships += other.Masterships;
-        StepDowns += other.StepDowns;
-        LeasesLost += other.LeasesLost;
-        Formations += other.Formations;
-        FormationSwitches += other.FormationSwitches;
-        Waits += other.Waits;
-        MinorityStops += other.MinorityStops;
-        SplitStops += other.SplitStops;
-        Dispatches += other.Dispatches;
-        NamesRefused += other.NamesRefused;
-        Faults += other.Faults;
-        Messages += other.Messages;
+        Counters.Add(this, other);
     }
 }
