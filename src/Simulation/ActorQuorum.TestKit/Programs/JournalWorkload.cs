@@ -6,6 +6,7 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Programs;
+using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.TestKit.Programs;
 
@@ -24,21 +25,15 @@ namespace ActorQuorum.TestKit.Programs;
 /// </remarks>
 internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 {
-    private const string Tag = "even";
-
     /// <summary>The persistence IDs. The events of the first are never deleted, and the last tests a long ID.</summary>
     private static readonly string[] s_ids = ["kept", "trimmed", new('x', 70)];
     private static readonly PersistenceKeys s_keys = new("simulated");
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(600);
 
-    /// <summary>The known events, each identified by a unique serial number that is stored as its timestamp.</summary>
-    private readonly Dictionary<(string Id, long SequenceNr), long> _stored = [];
-
+    private readonly EventLedger _ledger = new(programs.Random, s_ids);
     private readonly Dictionary<long, long> _serialsByOffset = [];
-    private readonly Dictionary<string, long> _deletedTo = [];
     private readonly Projection[] _projections = [new(null), new(Tag)];
     private readonly List<ProgramProcess> _started = [];
-    private long _serial;
     private int _acknowledged;
     private bool _isStopping;
 
@@ -59,12 +54,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
 
         bool HasAll(Projection projection) =>
-            _stored.All(pair => IsDeleted(pair.Key) || !projection.Matches(pair.Value) || projection.Seen.Contains(pair.Key));
-    }
-
-    private static void Require(bool condition, string guarantee, FormattableString problem)
-    {
-        if (!condition) throw new GuaranteeViolationException(guarantee, FormattableString.Invariant(problem));
+            _ledger.Kept.All(kept => (projection.Tag is not null && !kept.HasTag) || projection.Seen.Contains((kept.Id, kept.SequenceNr)));
     }
 
     private void Start(string name, Func<ProgramProcess, QuorumStore, Task> step) => programs.Start(name, async (program, client) =>
@@ -85,43 +75,23 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         }
     });
 
-    private bool IsDeleted((string Id, long SequenceNr) key) => key.SequenceNr <= _deletedTo.GetValueOrDefault(key.Id);
-
-    private void RecordEvent(string id, StoredEvent stored) => Require(
-        _stored.TryAdd((id, stored.SequenceNr), stored.Timestamp) || _stored[(id, stored.SequenceNr)] == stored.Timestamp,
-        "OneEventPerSequenceNumber", $"'{id}' has two different events with number {stored.SequenceNr}");
-
     private void RecordOffset(FoundEvent found) => Require(
         _serialsByOffset.TryAdd(found.Offset, found.Event.Timestamp) || _serialsByOffset[found.Offset] == found.Event.Timestamp,
         "OffsetsNeverRepeat", $"two events have offset {found.Offset}");
 
-    /// <summary>
-    /// Creates a write of one to three events after the sequence number <paramref name="highest"/>. Events with an even serial number are
-    /// tagged.
-    /// </summary>
-    private RecordWrite CreateWrite(string id, long highest, out StoredEvent[] events)
-    {
-        events = new StoredEvent[1 + programs.Random.Below(3)];
-        for (var i = 0; i < events.Length; i++)
-            events[i] = new(highest + i + 1, ++_serial, "", "", _serial % 2 == 0 ? [Tag] : [], new(0, "", new byte[_serial % 90]));
-        var write = new RecordWrite(id, highest, default);
-        write.Add(events, sizeBytes: 0);
-        return write;
-    }
-
     private async Task<long> RecoverAsync(QuorumStore store, string id)
     {
         var reader = new EventReader(new(store), s_keys);
-        var missing = _stored.Keys.Where(key => key.Id == id).ToHashSet();
+        var missing = _ledger.GetEvents(id).ToHashSet();
         var (highest, _) = await reader.ReadHighestAsync(KeyName.Of(id), default);
         await foreach (var page in reader.ReadAsync(KeyName.Of(id), 1, highest, default))
         {
-            page.ForEach(stored => RecordEvent(id, stored));
+            page.ForEach(stored => _ledger.Observe(id, stored));
             missing.ExceptWith(page.Select(stored => (id, stored.SequenceNr)));
         }
 
         // Deleted events may be missing, but the highest sequence number must still cover them.
-        missing.RemoveWhere(key => IsDeleted(key) && key.SequenceNr <= highest);
+        missing.RemoveWhere(key => key.SequenceNr <= _ledger.GetDeletedTo(id) && key.SequenceNr <= highest);
         Require(missing.Count == 0, "RecoveriesMissNothing", $"a recovery lacks {missing.FirstOrDefault()}");
         return highest;
     }
@@ -131,7 +101,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         if (_isStopping) return;
         List<(RecordWrite Write, StoredEvent[] Events)> writes = [];
         foreach (var id in s_ids.Where(_ => programs.Random.Below(2) == 0))
-            writes.Add((CreateWrite(id, await RecoverAsync(store, id), out var events), events));
+            writes.Add((_ledger.CreateWrite(id, await RecoverAsync(store, id), out var events), events));
         await program.DelayAsync(s_maxPause / 4);
         var batch = writes.ConvertAll(pending => pending.Write);
         if (batch.Count == 0) return;
@@ -142,14 +112,14 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         foreach (var (write, events) in writes.Where(pending => pending.Write.Task.Exception is null))
         {
             var id = write.PersistenceId;
-            Array.ForEach(events, stored => RecordEvent(id, stored));
+            Array.ForEach(events, stored => _ledger.Observe(id, stored));
             _acknowledged++;
 
             // After a quarter of the writes, delete all but the last few events, except for the first persistence ID.
             if (id == s_ids[0] || programs.Random.Below(4) > 0) continue;
-            _deletedTo[id] = Math.Max(_deletedTo.GetValueOrDefault(id), events[^1].SequenceNr - programs.Random.Below(4));
+            _ledger.BeginDelete(id, events[^1].SequenceNr - programs.Random.Below(4), events[^1].SequenceNr);
             await new IdDeleter(JournalRouter.ForOneCluster(store, s_keys), id, actor: null)
-                .DeleteAsync(_deletedTo[id], mayExceed: null, default);
+                .DeleteAsync(_ledger.GetDeletedTo(id), mayExceed: null, default);
         }
     }
 
@@ -160,7 +130,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
             foreach (var found in page)
             {
                 var key = (found.PersistenceId, found.Event.SequenceNr);
-                RecordEvent(key.PersistenceId, found.Event);
+                _ledger.Observe(key.PersistenceId, found.Event);
                 RecordOffset(found);
                 var isInOrder = !projection.Seen.Any(seen => seen.Id == key.PersistenceId && seen.SequenceNr >= key.SequenceNr);
                 Require(isInOrder && found.Offset > projection.Offset, "ProjectionsMissNothing", $"{key} is repeated, or out of order");
@@ -180,12 +150,12 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
     private async Task KeepWritingAsync(QuorumStore store, string id)
     {
         var reader = new EventReader(new(store), s_keys);
-        var write = CreateWrite(id, _stored.Keys.Where(key => key.Id == id).Select(key => key.SequenceNr).DefaultIfEmpty().Max(), out _);
+        var write = _ledger.CreateWrite(id, _ledger.GetHighest(id), out _);
         await new RecordCommitter(store, s_keys).CommitAsync([write]);
         if (write.Task.Exception is not null)
         {
             var (highest, _) = await reader.ReadHighestAsync(write.Id, default);
-            await new RecordCommitter(store, s_keys).CommitAsync([CreateWrite(id, highest, out _)]);
+            await new RecordCommitter(store, s_keys).CommitAsync([_ledger.CreateWrite(id, highest, out _)]);
         }
 
         var expected = 1L;
@@ -208,8 +178,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         await KeepWritingAsync(store, s_ids[0]);
         var queries = new JournalQueries(store, s_keys, isLive: false);
         var offset = _projections[0].Offset;
-        var id = $"alone {_serial}";
-        var write = CreateWrite(id, 0, out var events);
+        var id = $"alone {_ledger.LastSerial}";
+        var write = _ledger.CreateWrite(id, 0, out var events);
         await new RecordCommitter(store, s_keys).CommitAsync([write]);
         await write.Task;
         List<FoundEvent> all = [];
@@ -234,7 +204,5 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         public long Offset { get; set; }
 
         public HashSet<(string Id, long SequenceNr)> Seen { get; } = [];
-
-        public bool Matches(long serial) => Tag is null || serial % 2 == 0;
     }
 }

@@ -2,8 +2,9 @@ using System.Text;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.TestKit.Programs;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
-using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalClusters;
 

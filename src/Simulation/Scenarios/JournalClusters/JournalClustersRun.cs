@@ -3,6 +3,7 @@ using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Faults;
+using ActorQuorum.TestKit.Programs;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
 
 namespace ActorQuorum.Proofs.JournalClusters;
@@ -55,7 +56,12 @@ internal sealed class JournalClustersRun
         _options = options;
         _clusters = new(options);
         _clusters.All[0].WriteTraceTo(options.Trace);
-        _ledger = new(_clusters);
+
+        // The persistence IDs differ for each seed, so that they fall into different slices (hash partitions), and the last is so long that
+        // the journal stores it as a hash.
+        var random = _clusters.Random;
+        string[] ids = [.. Enumerable.Range(0, 8).Select(i => $"{i}-{random.Below(9999)}".PadRight(i == 7 ? 70 : 0))];
+        _ledger = new(random, ids);
         _writers = new(_clusters, _ledger);
         _projections = new(_clusters, _ledger);
         _erasures = _clusters.Random.Below(2) == 0 ? new(_clusters, _ledger) : null;

@@ -1,7 +1,8 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
-using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+using ActorQuorum.TestKit.Programs;
+using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalClusters;
 

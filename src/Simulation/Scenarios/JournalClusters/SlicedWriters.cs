@@ -4,8 +4,9 @@ using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
+using ActorQuorum.TestKit.Programs;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
-using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalClusters;
 

@@ -4,7 +4,7 @@ using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
-using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.TestKit;
-using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 

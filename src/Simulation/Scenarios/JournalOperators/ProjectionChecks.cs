@@ -5,7 +5,7 @@ using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
-using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 

@@ -1,4 +1,4 @@
-using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 

@@ -1,35 +1,33 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Core;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.TestKit;
 
-namespace ActorQuorum.Proofs.JournalClusters;
+namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
-/// The reference model of <see cref="JournalClustersRun"/>: it records every journal event that a simulated application has written or
+/// The reference model of the simulated journal workloads: it records every journal event that a simulated application has written or
 /// read, so that recoveries and projections can be checked against it. Each event carries a unique serial number in its timestamp field,
 /// and events with even serial numbers are tagged.
 /// </summary>
-internal sealed class EventLedger(ClusterSet clusters)
+internal sealed class EventLedger(SplitMix64 random, string[] ids)
 {
     public const string Tag = "even";
 
     private readonly Dictionary<(string Id, long SequenceNr), long> _serials = [];
     private readonly Dictionary<string, long> _deletedTo = [];
     private readonly List<(string Id, long To, long Head)> _deletes = [];
-    private long _serial;
 
-    /// <summary>
-    /// The persistence IDs under test. They differ for each seed, so that they fall into different slices (hash partitions), and the last
-    /// is so long that the journal stores it as a hash.
-    /// </summary>
-    public string[] Ids { get; } = [.. Enumerable.Range(0, 8).Select(i => $"{i}-{clusters.Random.Below(9999)}".PadRight(i == 7 ? 70 : 0))];
+    /// <summary>The persistence IDs under test.</summary>
+    public string[] Ids => ids;
+
+    public long LastSerial { get; private set; }
 
     public int Count => _serials.Count;
 
     /// <summary>The events that have not been deleted, which every reader must therefore receive.</summary>
     public IEnumerable<(string Id, long SequenceNr, bool HasTag)> Kept => _serials
-        .Where(pair => pair.Key.SequenceNr > _deletedTo.GetValueOrDefault(pair.Key.Id))
+        .Where(pair => pair.Key.SequenceNr > GetDeletedTo(pair.Key.Id))
         .Select(pair => (pair.Key.Id, pair.Key.SequenceNr, pair.Value % 2 == 0));
 
     /// <summary>Fails the simulation with a violation of the named guarantee unless the condition holds.</summary>
@@ -38,18 +36,24 @@ internal sealed class EventLedger(ClusterSet clusters)
         if (!holds) throw new GuaranteeViolationException(guarantee, FormattableString.Invariant(problem));
     }
 
-    public string ChooseId() => Ids[clusters.Random.Below(Ids.Length)];
+    public string ChooseId() => Ids[random.Below(Ids.Length)];
 
-    public long GetHighest(string id) => _serials.Keys.Where(key => key.Id == id).Select(key => key.SequenceNr).DefaultIfEmpty().Max();
+    /// <summary>Returns the known events of a persistence ID, including deleted events.</summary>
+    public IEnumerable<(string Id, long SequenceNr)> GetEvents(string id) => _serials.Keys.Where(key => key.Id == id);
+
+    public long GetHighest(string id) => GetEvents(id).Select(key => key.SequenceNr).DefaultIfEmpty().Max();
+
+    public long GetDeletedTo(string id) => _deletedTo.GetValueOrDefault(id);
 
     /// <summary>Creates a write of one to three events after the sequence number <paramref name="highest"/>.</summary>
     public RecordWrite CreateWrite(string id, long highest, out StoredEvent[] events, byte[]? payload = null)
     {
-        events = new StoredEvent[1 + clusters.Random.Below(3)];
+        events = new StoredEvent[1 + random.Below(3)];
         for (var i = 0; i < events.Length; i++)
         {
-            _serial++;
-            events[i] = new(highest + i + 1, _serial, "", "", _serial % 2 == 0 ? [Tag] : [], new(0, "", payload ?? new byte[_serial % 90]));
+            LastSerial++;
+            events[i] = new(
+                highest + i + 1, LastSerial, "", "", LastSerial % 2 == 0 ? [Tag] : [], new(0, "", payload ?? new byte[LastSerial % 90]));
         }
 
         var write = new RecordWrite(id, highest, default);
@@ -68,7 +72,7 @@ internal sealed class EventLedger(ClusterSet clusters)
     /// </summary>
     public void BeginDelete(string id, long to, long head)
     {
-        _deletedTo[id] = Math.Max(_deletedTo.GetValueOrDefault(id), to);
+        _deletedTo[id] = Math.Max(GetDeletedTo(id), to);
         _deletes.Add((id, to, head));
     }
 
@@ -104,6 +108,6 @@ internal sealed class EventLedger(ClusterSet clusters)
     }
 
     private void RequireNoHole(string id, long previous, long next) => Require(
-        next == previous + 1 || (next > previous && next - 1 <= _deletedTo.GetValueOrDefault(id)),
+        next == previous + 1 || (next > previous && next - 1 <= GetDeletedTo(id)),
         "RecoveriesMissNothing", $"a recovery of '{id}' goes from event {previous} to {next}");
 }
