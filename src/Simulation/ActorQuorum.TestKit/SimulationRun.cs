@@ -53,7 +53,7 @@ public sealed class SimulationRun
     private readonly CompactionOptions? _compaction;
     private readonly List<Operation<KeyValueInput, KeyValueOutput>> _history = [];
     private readonly List<SimulatedClient> _clients = [];
-    private readonly List<SimulatedLeaseClient> _leaseClients = [];
+    private readonly List<SimulatedLeaseHolder> _leaseClients = [];
     private readonly List<SimulatedWatcher> _watchers = [];
     private readonly List<IWorkload> _workloads = [];
     private readonly BestMemberLeads? _priorityInvariant;
@@ -194,7 +194,7 @@ public sealed class SimulationRun
         var random = new SplitMix64(_options.Seed ^ 0x1EA5_E000);
         for (var number = 1; number <= LeaseHolders; number++)
         {
-            _leaseClients.Add(new SimulatedLeaseHolder(Cluster, random, number));
+            _leaseClients.Add(new(Cluster, random, number));
             _leaseClients[^1].Start();
         }
     }

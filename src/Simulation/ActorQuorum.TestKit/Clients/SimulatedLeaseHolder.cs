@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Clients;
 /// abandons or revokes the lease and starts over. It checks that the key exists until the TTL of the last confirmed keep-alive has passed,
 /// and that the key is deleted with the lease.
 /// </summary>
-internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 random, int number) : SimulatedLeaseClient(cluster, random)
+internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 random, int number)
 {
     public const string KeyPrefix = "held by ";
 
@@ -17,7 +17,9 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     private const int IdStep = 1000;
     private const int MinTtlSeconds = 2;
     private const int TtlChoices = 6;
+    private const double TimeoutSeconds = 1.5;
 
+    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan s_probePeriod = TimeSpan.FromMilliseconds(50);
 
     private long _leaseId = number;
@@ -28,17 +30,22 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     /// <summary>The earliest time at which the lease may expire, according to the last confirmed grant or keep-alive.</summary>
     private TimeSpan _validUntil;
 
-    public override void Start() => After(Random.Between(TimeSpan.Zero, Pause * 2), () =>
+    public bool IsStopped { get; set; }
+
+    public bool IsBusy { get; private set; }
+
+    /// <summary>Grants a new lease after a pause.</summary>
+    public void Start() => After(random.Between(TimeSpan.Zero, s_pause * 2), () =>
     {
         _leaseId += IdStep;
 
         // Each lease has its own key, because an earlier put with an unknown outcome can still take effect.
         _key = $"{KeyPrefix}{_leaseId}";
-        _ttlSeconds = MinTtlSeconds + Random.Below(TtlChoices);
+        _ttlSeconds = MinTtlSeconds + random.Below(TtlChoices);
         _isKeyWritten = false;
         _validUntil = default;
-        var sentAt = Cluster.Now;
-        Send(node => Cluster.GrantLease(node, _leaseId, _ttlSeconds, TimeoutSeconds), granted =>
+        var sentAt = cluster.Now;
+        Send(node => cluster.GrantLease(node, _leaseId, _ttlSeconds, TimeoutSeconds), granted =>
         {
             if (granted.Result is not { IsSuccess: true })
             {
@@ -46,22 +53,22 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
                 return;
             }
 
-            Cluster.Coverage.LeasesGranted++;
-            _validUntil = Cluster.Invariants.Leases.RecordRenewal(_leaseId, sentAt, _ttlSeconds);
+            cluster.Coverage.LeasesGranted++;
+            _validUntil = cluster.Invariants.Leases.RecordRenewal(_leaseId, sentAt, _ttlSeconds);
             Put();
         });
     });
 
-    private void Put() => Send(node => Cluster.Put(node, _key, $"{_leaseId}", TimeoutSeconds, _leaseId), put =>
+    private void Put() => Send(node => cluster.Put(node, _key, $"{_leaseId}", TimeoutSeconds, _leaseId), put =>
     {
         _isKeyWritten = put.Result is { IsSuccess: true };
         ScheduleNextAction();
     });
 
-    private void ScheduleNextAction() => After(Random.Between(Pause / 10, TimeSpan.FromSeconds(_ttlSeconds) / 2), () =>
+    private void ScheduleNextAction() => After(random.Between(s_pause / 10, TimeSpan.FromSeconds(_ttlSeconds) / 2), () =>
     {
         // Out of 16 actions, one abandons the lease, one revokes it, three read the key, and the rest are keep-alives.
-        switch (Random.Below(16))
+        switch (random.Below(16))
         {
             case 0: Start(); break;
             case 1: Revoke(); break;
@@ -72,7 +79,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
     private void Renew()
     {
-        var sentAt = Cluster.Now;
+        var sentAt = cluster.Now;
 
         // Set when the keep-alive is sent. It verifies that the leader heard from a majority before it confirmed the keep-alive.
         Action? checkMajority = null;
@@ -80,9 +87,9 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
         {
             if (renewed.Result is { IsSuccess: true } result)
             {
-                Cluster.Coverage.KeepAlives++;
+                cluster.Coverage.KeepAlives++;
                 checkMajority!();
-                _validUntil = Cluster.Invariants.Leases.RecordRenewal(_leaseId, sentAt, LeaseResponses.Read(result.Payload).TtlSeconds);
+                _validUntil = cluster.Invariants.Leases.RecordRenewal(_leaseId, sentAt, LeaseResponses.Read(result.Payload).TtlSeconds);
                 ScheduleNextAction();
             }
             else if (renewed.Result is null)
@@ -92,8 +99,8 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
             else
             {
                 // The cluster reports that the lease does not exist, so its TTL must have passed and its key must be deleted.
-                Require(Cluster.Now >= _validUntil, $"lease {_leaseId} does not exist, but lasts until {_validUntil.TotalSeconds:F3} s");
-                Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
+                Require(cluster.Now >= _validUntil, $"lease {_leaseId} does not exist, but lasts until {_validUntil.TotalSeconds:F3} s");
+                Send(node => cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
                 {
                     Require(read.Result is null || read.Value is null, $"{_key} exists, but lease {_leaseId} does not");
                     Start();
@@ -103,8 +110,8 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
         SimulatedRequest KeepAlive(SimulatedNode node)
         {
-            checkMajority = Cluster.Invariants.Renewals.Expect(node);
-            return Cluster.KeepAlive(node, _leaseId, TimeoutSeconds);
+            checkMajority = cluster.Invariants.Renewals.Expect(node);
+            return cluster.KeepAlive(node, _leaseId, TimeoutSeconds);
         }
     }
 
@@ -118,18 +125,18 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
         var hasEnded = false;
         var renewedAt = TimeSpan.Zero;
         After(s_probePeriod, Probe);
-        Send(node => Cluster.RevokeLease(node, id, TimeoutSeconds), revoked =>
+        Send(node => cluster.RevokeLease(node, id, TimeoutSeconds), revoked =>
         {
             hasEnded = true;
-            if (revoked.Result is { IsSuccess: true }) Cluster.Invariants.Leases.CheckRevoked(id, renewedAt);
+            if (revoked.Result is { IsSuccess: true }) cluster.Invariants.Leases.CheckRevoked(id, renewedAt);
             Start();
         });
 
         void Probe()
         {
-            if (hasEnded || Cluster.Leader is not { IsRunning: true } leader) return;
-            var sentAt = Cluster.Now;
-            var request = Cluster.KeepAlive(leader, id, TimeoutSeconds);
+            if (hasEnded || cluster.Leader is not { IsRunning: true } leader) return;
+            var sentAt = cluster.Now;
+            var request = cluster.KeepAlive(leader, id, TimeoutSeconds);
             request.Completed = () =>
             {
                 if (request.Result is { IsSuccess: true }) renewedAt = sentAt;
@@ -138,12 +145,47 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
         }
     }
 
-    private void Read() => Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
+    private void Read() => Send(node => cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
     {
-        var isHeld = _isKeyWritten && read.Result is not null && Cluster.Now < _validUntil;
+        var isHeld = _isKeyWritten && read.Result is not null && cluster.Now < _validUntil;
         Require(
             !isHeld || read.Value == $"{_leaseId}",
             $"{_key} has the value {read.Value ?? "null"}, but lease {_leaseId} lasts until {_validUntil.TotalSeconds:F3} s");
         ScheduleNextAction();
+    });
+
+    private void Require(bool condition, FormattableString failureMessage)
+    {
+        if (!condition)
+            throw new GuaranteeViolationException(
+                nameof(SimulatedLeaseHolder), $"{FormattableString.Invariant(failureMessage)} (it is {cluster.Now})");
+    }
+
+    /// <summary>Sends a request to a random running node.</summary>
+    private void Send(Func<SimulatedNode, SimulatedRequest> send, Action<SimulatedRequest> onCompleted)
+    {
+        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        if (!node.IsRunning)
+        {
+            After(s_pause, () => Send(send, onCompleted));
+            return;
+        }
+
+        IsBusy = true;
+        var request = send(node);
+        request.Completed = End;
+        if (request.IsEnded) End();
+
+        void End()
+        {
+            IsBusy = false;
+            onCompleted(request);
+        }
+    }
+
+    /// <summary>Schedules an action, which is skipped if the client has been stopped by then.</summary>
+    private void After(TimeSpan delay, Action action) => cluster.Simulation.After(delay, () =>
+    {
+        if (!IsStopped) action();
     });
 }

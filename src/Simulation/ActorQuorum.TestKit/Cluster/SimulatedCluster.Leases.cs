@@ -14,7 +14,7 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest GrantLease(SimulatedNode node, long id, long ttlSeconds, double timeoutSeconds = 5) =>
-        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, LeaseRequests.Grant(id, ttlSeconds), timeoutSeconds);
+        Send(node, RequestKind.Command, Consistency.Linearizable, LeaseRequests.Grant(id, ttlSeconds), timeoutSeconds);
 
     /// <summary>Sends a request to revoke a lease, which deletes its keys.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -22,7 +22,7 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest RevokeLease(SimulatedNode node, long id, double timeoutSeconds = 5) =>
-        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, LeaseRequests.Revoke(id), timeoutSeconds);
+        Send(node, RequestKind.Command, Consistency.Linearizable, LeaseRequests.Revoke(id), timeoutSeconds);
 
     /// <summary>
     /// Sends a request to renew a lease. The simulator does not check the revision of the response. It detects a stale response
@@ -33,11 +33,5 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest KeepAlive(SimulatedNode node, long id, double timeoutSeconds = 5) =>
-        SubmitRequest(node, RequestKind.Lease, Consistency.Serializable, LeaseRequests.KeepAlive(id), timeoutSeconds);
-
-    /// <summary>Sends an encoded request. The revision of a response about a lease is not checked.</summary>
-    internal SimulatedRequest Send(
-        SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds = 5,
-        TimeSpan? maxWait = null) =>
-        SubmitRequest(node, kind, kind == RequestKind.Lease ? Consistency.Serializable : consistency, payload, timeoutSeconds, maxWait);
+        Send(node, RequestKind.Lease, Consistency.Serializable, LeaseRequests.KeepAlive(id), timeoutSeconds);
 }

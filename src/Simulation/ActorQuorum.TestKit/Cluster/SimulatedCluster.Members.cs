@@ -131,7 +131,7 @@ public sealed partial class SimulatedCluster
     internal SimulatedRequest RequestMembershipChange(SimulatedNode node, MembershipChange change, double timeoutSeconds = 5)
     {
         TraceFault($"{node.Name} is asked for {change.GetType().Name}");
-        return SubmitRequest(node, RequestKind.Change, Consistency.Serializable, change.Encode(), timeoutSeconds);
+        return Send(node, RequestKind.Change, Consistency.Serializable, change.Encode(), timeoutSeconds);
     }
 
     internal static ImmutableArray<Newcomer> ToNewcomers(IEnumerable<SimulatedNode> nodes) =>

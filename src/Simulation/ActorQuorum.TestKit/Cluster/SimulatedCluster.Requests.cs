@@ -25,7 +25,7 @@ public sealed partial class SimulatedCluster
     /// <param name="lease">The id of the lease to attach the key to; 0 for none.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Put(SimulatedNode node, string key, string value, double timeoutSeconds = 5, long lease = 0) =>
-        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, StringCommands.Put(key, value, lease), timeoutSeconds);
+        Send(node, RequestKind.Command, Consistency.Linearizable, StringCommands.Put(key, value, lease), timeoutSeconds);
 
     /// <summary>Sends a request to delete a key.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -33,7 +33,7 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Delete(SimulatedNode node, string key, double timeoutSeconds = 5) =>
-        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, StringCommands.Delete(key), timeoutSeconds);
+        Send(node, RequestKind.Command, Consistency.Linearizable, StringCommands.Delete(key), timeoutSeconds);
 
     /// <summary>Sends a request to set a key if it has the expected value.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -43,8 +43,7 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest CompareAndSet(SimulatedNode node, string key, string? expected, string value, double timeoutSeconds = 5) =>
-        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, StringCommands.CompareAndSet(key, expected, value),
-            timeoutSeconds);
+        Send(node, RequestKind.Command, Consistency.Linearizable, StringCommands.CompareAndSet(key, expected, value), timeoutSeconds);
 
     /// <summary>Sends a command to a processor (a user's command handler that runs on the leader).</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -53,7 +52,7 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes. The response contains the handler's result.</returns>
     public SimulatedRequest Enqueue(SimulatedNode node, string processor, Bytes payload, double timeoutSeconds = 5) =>
-        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, ProcessFields.Encode(processor, payload.Span), timeoutSeconds);
+        Send(node, RequestKind.Command, Consistency.Linearizable, ProcessFields.Encode(processor, payload.Span), timeoutSeconds);
 
     /// <summary>Sends a request to compact the store's history.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -61,7 +60,7 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Compact(SimulatedNode node, long revision, double timeoutSeconds = 5) =>
-        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, StringCommands.Compact(revision), timeoutSeconds);
+        Send(node, RequestKind.Command, Consistency.Linearizable, StringCommands.Compact(revision), timeoutSeconds);
 
     /// <summary>Sends a request to read a key.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -71,7 +70,7 @@ public sealed partial class SimulatedCluster
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Get(
         SimulatedNode node, string key, Consistency consistency = Consistency.Linearizable, double timeoutSeconds = 5) =>
-        SubmitRequest(node, RequestKind.Query, consistency, StringCommands.Get(key), timeoutSeconds);
+        Send(node, RequestKind.Query, consistency, StringCommands.Get(key), timeoutSeconds);
 
     /// <summary>Fails the pending requests to nodes that have stopped or restarted. Their outcome is reported as unknown.</summary>
     internal void FailDisconnectedRequests()
@@ -82,11 +81,13 @@ public sealed partial class SimulatedCluster
 
     internal long LatestRevision => _nodes.Where(node => node.IsRunning).Select(node => node.Revision).DefaultIfEmpty().Max();
 
-    private SimulatedRequest SubmitRequest(
-        SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds,
+    /// <summary>Sends an encoded request. The revision of a response about a lease is not checked.</summary>
+    internal SimulatedRequest Send(
+        SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds = 5,
         TimeSpan? maxWait = null)
     {
         ArgumentNullException.ThrowIfNull(node);
+        if (kind == RequestKind.Lease) consistency = Consistency.Serializable;
 
         // Everything that any node has applied is committed, so a linearizable response must have at least the highest revision of any
         // node. Only the node's own revision is required if it has left to form its own cluster (it has an OriginalNode), or if the test

@@ -20,8 +20,9 @@ public sealed class Nemesis
     private readonly SimulatedCluster _cluster;
     private readonly SplitMix64 _random;
     private readonly FaultActions _actions;
-    private readonly ImmutableArray<WeightedFault> _weighted;
-    private readonly int _totalWeight;
+
+    /// <summary>The enabled faults. Each appears as often as its weight in a random choice.</summary>
+    private readonly ImmutableArray<FaultKind> _weighted;
     private bool _isStopped;
     private long _seenElections;
 
@@ -41,9 +42,8 @@ public sealed class Nemesis
         _weighted =
         [
             .. faults.Order().Where(_ => usesAll || _random.Below(2) == 0)
-                .Select(fault => new WeightedFault(fault, 1 << (int)_random.Below(WeightDoublings))),
+                .SelectMany(fault => Enumerable.Repeat(fault, 1 << (int)_random.Below(WeightDoublings))),
         ];
-        _totalWeight = _weighted.Sum(fault => fault.Weight);
         After(TimeSpan.Zero, StartFault);
         After(BaseInterval, RestartStopped);
         After(CheckPeriod, CheckForNewLeader);
@@ -53,10 +53,10 @@ public sealed class Nemesis
     public static ImmutableArray<FaultKind> All { get; } = [.. Enum.GetValues<FaultKind>()];
 
     /// <summary>The faults that this seed has enabled.</summary>
-    public ImmutableArray<FaultKind> Faults => [.. _weighted.Select(fault => fault.Kind)];
+    public ImmutableArray<FaultKind> Faults => [.. _weighted.Distinct()];
 
     /// <summary>Returns the relative frequency of a fault with this seed: 1, 2, 4 or 8, or 0 if the fault is disabled.</summary>
-    public int GetWeight(FaultKind fault) => _weighted.Where(weighted => weighted.Kind == fault).Sum(weighted => weighted.Weight);
+    public int GetWeight(FaultKind fault) => _weighted.Count(kind => kind == fault);
 
     /// <summary>Ends all faults: the network, the disks and the clocks work again, and every node runs.</summary>
     public void Stop()
@@ -73,23 +73,14 @@ public sealed class Nemesis
 
     private void StartFault()
     {
-        if (_isStopped || _weighted.IsEmpty) return;
-        _actions.Begin(RandomFault(), ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
+        if (_weighted.IsEmpty) return;
+        _actions.Begin(_weighted[(int)_random.Below(_weighted.Length)], ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
         After(_random.Between(BaseInterval / 2, MaxPause), StartFault);
     }
 
     private static bool LosesDisk(FaultKind fault) =>
         fault is FaultKind.Wipe or FaultKind.DamageLog or FaultKind.Reset or FaultKind.Solo or FaultKind.OldCopy or FaultKind.Restore
             or FaultKind.LoseFiles;
-
-    private FaultKind RandomFault()
-    {
-        var remainingWeight = _random.Below(_totalWeight);
-        foreach (var (fault, weight) in _weighted)
-            if ((remainingWeight -= weight) < 0)
-                return fault;
-        throw new InvariantViolationException($"the sum of the weights exceeds {_totalWeight}");
-    }
 
     /// <summary>Chooses a node. Half of the faults target the leader if there is one, because this finds more bugs.</summary>
     private SimulatedNode ChooseNode()
@@ -102,11 +93,10 @@ public sealed class Nemesis
     /// <summary>Polls for a new leader, and sometimes injects a fault before that leader has committed its first entry.</summary>
     private void CheckForNewLeader()
     {
-        if (_isStopped) return;
         var elections = _cluster.Coverage.Elections;
         if (elections > _seenElections && !_weighted.IsEmpty && _random.Below(3) == 0)
         {
-            var fault = RandomFault();
+            var fault = _weighted[(int)_random.Below(_weighted.Length)];
             if (!LosesDisk(fault)) _actions.Begin(fault, ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
         }
 
@@ -117,7 +107,6 @@ public sealed class Nemesis
     /// <summary>Restarts nodes that have stopped themselves, after closing their connections.</summary>
     private void RestartStopped()
     {
-        if (_isStopped) return;
         foreach (var node in _cluster.Nodes)
             if (!node.IsRunning && node.Failure is not null && !_actions.IsDown(node))
                 _actions.TakeDown(node, CrashMode.LoseUnsynced, _random.Between(BaseInterval, MaxFaultDuration));
@@ -128,6 +117,4 @@ public sealed class Nemesis
     {
         if (!_isStopped) action();
     });
-
-    private readonly record struct WeightedFault(FaultKind Kind, int Weight);
 }

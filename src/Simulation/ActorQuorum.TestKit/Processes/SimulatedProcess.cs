@@ -58,12 +58,10 @@ internal sealed class SimulatedProcess
     public SimulatedProcess(
         Simulation simulation, long node, DriftingClock clock, Func<TimeSpan>? maxTurnDelay = null,
         string name = "actorquorum", BootstrapSetup? settings = null, Setup? extraSetup = null)
+        : this(simulation, clock)
     {
-        _simulation = simulation;
         _nodeNumber = node;
         _maxTurnDelay = maxTurnDelay;
-        Clock = clock;
-        clock.Process = this;
 
         // Make Akka resolve type names in this assembly's load context, because a test may have loaded a second copy of the
         // assembly.

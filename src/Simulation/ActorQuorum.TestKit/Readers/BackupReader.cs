@@ -1,8 +1,6 @@
-using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Invariants.Replication;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Programs;
 
@@ -41,15 +39,7 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
     private static string ComputeDigest(byte[] backup)
     {
         var disk = SimulatedDisk.Restore(seed: 0, new Dictionary<string, byte[]> { [FileName] = backup });
-        var store = new KeyValueStore();
-        using var reader = new SnapshotReader(disk.OpenRead(FileName), FileName, withHash: true);
-        var restore = store.BeginRestore();
-        SnapshotFile.ReadState(reader, restore, null, []);
-        restore.Install();
-
-        // Undo any bit flip that a fault has made in the node's memory, because the log does not contain it.
-        MemoryCorruption.Repair(store);
-        return ContentDigest.Compute(store.View);
+        return SnapshotEqualsLog.ReadDigest(FileName, disk.OpenRead(FileName), values: null);
     }
 
     private void Begin(SimulatedNode node, SnapshotExport export)

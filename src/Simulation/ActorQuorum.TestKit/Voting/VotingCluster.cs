@@ -67,8 +67,8 @@ internal sealed class VotingCluster
         {
             foreach (var other in _voters.Except(side))
             {
-                Network.Cut(one.Number, other.Number);
-                Network.Cut(other.Number, one.Number);
+                Network.Links.Cut(one.Number, other.Number);
+                Network.Links.Cut(other.Number, one.Number);
             }
         }
     }

@@ -145,7 +145,7 @@ internal sealed class VotingNemesis
     private void CutOneWay(SimulatedVoter voter, TimeSpan duration)
     {
         var other = _cluster.Voters[(int)_random.Below(_cluster.Voters.Count)];
-        _cluster.Network.Cut(voter.Number, other.Number);
+        _cluster.Network.Links.Cut(voter.Number, other.Number);
         After(duration, _cluster.Network.Heal);
     }
 
@@ -157,8 +157,8 @@ internal sealed class VotingNemesis
 
     private void SlowDownNetwork(TimeSpan duration)
     {
-        _cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(2 + _random.Below(300));
-        After(duration, () => _cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(2));
+        _cluster.Network.Links.MaxLatency = TimeSpan.FromMilliseconds(2 + _random.Below(300));
+        After(duration, () => _cluster.Network.Links.MaxLatency = TimeSpan.FromMilliseconds(2));
     }
 
     /// <summary>Simulates CPU starvation: each run of an actor's mailbox (a <i>turn</i>) starts after a random delay.</summary>

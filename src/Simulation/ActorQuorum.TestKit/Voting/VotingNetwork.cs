@@ -14,13 +14,9 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
 {
     private static readonly TimeSpan s_maxReorderDelay = TimeSpan.FromSeconds(1);
     private readonly SortedDictionary<MemberId, VotingEndpoint> _endpoints = [];
-    private readonly SortedDictionary<(int From, int To), TimeSpan> _lastDelivery = [];
-    private readonly SortedSet<(int From, int To)> _cuts = [];
 
-    public TimeSpan MinLatency { get; set; } = TimeSpan.FromMicroseconds(100);
-
-    /// <summary>The maximum latency, excluding time spent queued behind earlier messages.</summary>
-    public TimeSpan MaxLatency { get; set; } = TimeSpan.FromMilliseconds(2);
+    /// <summary>The links between the machines, by machine number.</summary>
+    public Links<int> Links { get; } = new(simulation);
 
     public int LostDatagramsPerThousand { get; set; }
 
@@ -37,17 +33,13 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
     {
         if (!_endpoints.Remove(id, out var stoppedEndpoint)) return;
         foreach (var other in _endpoints.Values)
-            if (!IsCut(stoppedEndpoint, other)) other.Process.After(MinLatency, () => other.NotifyPeerLost(stoppedEndpoint.Member));
+            if (!IsCut(stoppedEndpoint, other)) other.Process.After(Links.MinLatency, () => other.NotifyPeerLost(stoppedEndpoint.Member));
     }
-
-    /// <summary>Drops everything from one machine to another.</summary>
-    public void Cut(int from, int to) => _cuts.Add((from, to));
 
     public void Heal()
     {
-        _cuts.Clear();
+        Links.Heal();
         LostDatagramsPerThousand = ReorderedPerThousand = 0;
-        MaxLatency = TimeSpan.FromMilliseconds(2);
     }
 
     /// <summary>Sends a datagram to all nodes, its sender included.</summary>
@@ -56,7 +48,7 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
         foreach (var to in _endpoints.Values)
         {
             if (IsCut(from, to) || simulation.Random.Below(1000) < LostDatagramsPerThousand) continue;
-            to.Process.After(RandomLatency(), () => to.Receive(datagram, from));
+            to.Process.After(simulation.Random.Between(Links.MinLatency, Links.MaxLatency), () => to.Receive(datagram, from));
         }
     }
 
@@ -71,18 +63,10 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
         var isReordered = simulation.Random.Below(1000) < ReorderedPerThousand;
 
         // A reordered message bypasses the link's queue. Half of those are also delivered in order, which duplicates them.
-        if (isReordered) Deliver(source, target, message, simulation.Random.Between(MinLatency, s_maxReorderDelay));
-        if (!isReordered || simulation.Random.Below(2) == 0) DeliverInOrder(source, target, message);
+        if (isReordered) Deliver(source, target, message, simulation.Random.Between(Links.MinLatency, s_maxReorderDelay));
+        if (!isReordered || simulation.Random.Below(2) == 0)
+            Deliver(source, target, message, Links.RandomDelay(source.Number, target.Number));
         return true;
-    }
-
-    private void DeliverInOrder(VotingEndpoint from, VotingEndpoint to, PeerMessage message)
-    {
-        var link = (from.Number, to.Number);
-        var due = simulation.Now + RandomLatency();
-        if (_lastDelivery.TryGetValue(link, out var last) && last > due) due = last;
-        _lastDelivery[link] = due;
-        Deliver(from, to, message, due - simulation.Now);
     }
 
     private void Deliver(VotingEndpoint from, VotingEndpoint to, PeerMessage message, TimeSpan delay)
@@ -104,7 +88,5 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
         to.Receive(header, MessageEncoding.Decode(kind, header, body));
     }
 
-    private TimeSpan RandomLatency() => simulation.Random.Between(MinLatency, MaxLatency);
-
-    private bool IsCut(VotingEndpoint from, VotingEndpoint to) => _cuts.Count > 0 && _cuts.Contains((from.Number, to.Number));
+    private bool IsCut(VotingEndpoint from, VotingEndpoint to) => Links.IsCut(from.Number, to.Number);
 }

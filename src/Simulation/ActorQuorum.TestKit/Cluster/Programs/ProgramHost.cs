@@ -4,9 +4,9 @@ namespace ActorQuorum.TestKit.Cluster.Programs;
 
 /// <summary>
 /// State that is shared by the simulated processes which run the simulator's own async code, such as its workloads and gRPC servers.
-/// <c>UserHost</c> is the counterpart for a user's code.
+/// <c>UserHost</c> extends it for a user's code.
 /// </summary>
-internal sealed class ProgramHost(SimulatedCluster cluster)
+internal class ProgramHost(SimulatedCluster cluster)
 {
     public SimulatedCluster Cluster => cluster;
 

@@ -17,7 +17,7 @@ namespace ActorQuorum.TestKit.Cluster.UserCode;
 /// the checks for nondeterminism, and decides whether suspicious behaviour, such as a real timer or a swallowed exception, fails the test
 /// or is only a warning.
 /// </summary>
-internal sealed class UserHost
+internal sealed class UserHost : ProgramHost
 {
     private const int MaxWarnings = 20;
 
@@ -27,23 +27,14 @@ internal sealed class UserHost
     private volatile bool _isRunning;
 
     public UserHost(SimulatedCluster cluster)
+        : base(cluster)
     {
         RuntimeCheck.Require();
-        Cluster = cluster;
-        Thread = new(cluster.Simulation);
 
-        // The constants are arbitrary salts that keep the random streams apart.
-        Random = new(cluster.Seed ^ 0x10C4_5000);
+        // The complement and the arbitrary salt keep the random streams apart.
         TaskOrder = new(unchecked((int)new SplitMix64(~cluster.Seed).Next()));
         Randoms = new(new(cluster.Seed ^ 0x5A4E_D000));
     }
-
-    public SimulatedCluster Cluster { get; }
-
-    public SimulationThread Thread { get; }
-
-    /// <summary>A separate random stream, so that the programs do not change the random choices of other clients.</summary>
-    public SplitMix64 Random { get; }
 
     /// <summary>Chooses the order of ready tasks, and replaces Akka's own random number generator.</summary>
     public Random TaskOrder { get; }

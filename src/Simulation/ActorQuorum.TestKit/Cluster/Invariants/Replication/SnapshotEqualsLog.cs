@@ -110,14 +110,15 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     /// <summary>Returns a hash of the snapshot's state for each form in which the snapshot can be read.</summary>
     private string[] ReadDigests(SimulatedNode node, SnapshotFile snapshot)
     {
-        if (snapshot.References is null) return [ReadDigest(node, node.Disk.OpenRead(snapshot.Path), values: null)];
+        if (snapshot.References is null) return [ReadDigest(snapshot.Path, node.Disk.OpenRead(snapshot.Path), values: null)];
         coverage.Values.SnapshotsWithReferences++;
         if (snapshot.References.Keys is not null) coverage.Values.FileLists++;
         using var values = node.Values.Open();
         if (node.Values.FindUnreadable(snapshot) is not { } location)
         {
-            var stored = ReadDigest(node, node.Disk.OpenRead(snapshot.Path), values);
-            return [stored, ReadDigest(node, new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values), values: null)];
+            var stored = ReadDigest(snapshot.Path, node.Disk.OpenRead(snapshot.Path), values);
+            var expanded = new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values);
+            return [stored, ReadDigest(snapshot.Path, expanded, values: null)];
         }
 
         if (node.Values.WasCorruptedAt(location)) return ReadDigestsOfCorrupt(node, snapshot, values);
@@ -136,7 +137,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         using var expanded = new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values);
         try
         {
-            return [ReadDigest(node, expanded, values: null)];
+            return [ReadDigest(snapshot.Path, expanded, values: null)];
         }
         catch (ValueUnavailableException)
         {
@@ -144,13 +145,16 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         }
     }
 
-    private static string ReadDigest(SimulatedNode node, IFile file, ValueStore? values)
+    /// <summary>Loads a snapshot or a backup into a new store, and returns the digest of its content.</summary>
+    public static string ReadDigest(string path, IFile file, ValueStore? values)
     {
         var restored = new KeyValueStore();
-        using var reader = new SnapshotReader(file, node.Snapshot!.Path, withHash: true);
+        using var reader = new SnapshotReader(file, path, withHash: true);
         var restore = restored.BeginRestore();
         SnapshotFile.ReadState(reader, restore, values, []);
         restore.Install();
+
+        // Undo any bit flip that a fault has made in the node's memory, because the log does not contain it.
         MemoryCorruption.Repair(restored);
         return ContentDigest.Compute(restored.View);
     }
