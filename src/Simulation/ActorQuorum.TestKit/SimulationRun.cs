@@ -247,10 +247,9 @@ public sealed class SimulationRun
         {
             return recorder.End(violation);
         }
-#pragma warning disable CA1031 // Any other exception is a failure of the run as well.
         catch (Exception failure) when (failure is not OperationCanceledException)
-#pragma warning restore CA1031
         {
+            // Any other exception is a failure of the run as well.
             return recorder.End(new(failure.GetType().Name, failure.Message));
         }
     }

@@ -72,10 +72,9 @@ internal sealed class SimulatedWebServer : IServer
             await response.Content.LoadIntoBufferAsync(MaxResponseBytes, exchange.Aborted).ConfigureAwait(false);
             exchange.Respond(response);
         }
-#pragma warning disable CA1031 // Like Kestrel, the server survives an exception of the application.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // Like Kestrel, the server survives an exception of the application.
             if (exchange.Aborted.IsCancellationRequested) return;
             _process.Library.Note($"responds with status 500: {error.Message}");
             _process.OnSwallowedException(error, isUserError: true);

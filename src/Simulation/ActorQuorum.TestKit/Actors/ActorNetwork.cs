@@ -78,10 +78,9 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
         {
             return convert();
         }
-#pragma warning disable CA1031 // A serializer can throw any exception, and it must be reported to the test.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // A serializer can throw any exception, and it must be reported to the test.
             fail($"the message cannot be serialized ({description}): {cause.Message}");
             return null;
         }

@@ -100,10 +100,9 @@ public sealed partial class SimulatedProgram
             if (_main is not null) await _main(_context);
             process.IsCompleted = true;
         }
-#pragma warning disable CA1031 // The end of the step throws it to the test.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // The end of the step throws the exception to the test.
             process.Fail(error);
         }
     }

@@ -107,10 +107,9 @@ internal sealed record SeedOutcome(
         {
             failure = new(known.Description ?? known.Message, known.InnerException);
         }
-#pragma warning disable CA1031 // A check can throw anything.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // A check can throw anything.
             failure = new(UserSite.Explain(error), error);
         }
 

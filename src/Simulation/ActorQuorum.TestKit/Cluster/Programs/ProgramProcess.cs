@@ -64,10 +64,9 @@ internal sealed class ProgramProcess
         {
             await work();
         }
-#pragma warning disable CA1031 // The step rethrows it.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // The step rethrows the exception.
             Process.Lifetime.Fail(error);
         }
     }

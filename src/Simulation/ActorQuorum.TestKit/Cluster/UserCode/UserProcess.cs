@@ -115,10 +115,9 @@ internal sealed class UserProcess
         {
             Host.Thread.Run(action);
         }
-#pragma warning disable CA1031 // The end of the step throws it to the test.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // The end of the step throws the exception to the test.
             Fail(error);
         }
 
@@ -162,10 +161,9 @@ internal sealed class UserProcess
             Library.Note(IsStartingHost ? "exits without having started a host, perhaps after a caught exception" : "has stopped");
             Exit();
         }
-#pragma warning disable CA1031 // It would end a real process.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // The exception would end a real process.
             Fail(error);
         }
     }

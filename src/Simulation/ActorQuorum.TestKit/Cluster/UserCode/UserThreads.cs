@@ -132,10 +132,9 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
             {
                 work();
             }
-#pragma warning disable CA1031 // The end of the step throws it to the test.
             catch (Exception failure)
-#pragma warning restore CA1031
             {
+                // The end of the step throws the exception to the test.
                 Host.Fail(failure);
                 owner.Crash();
             }
