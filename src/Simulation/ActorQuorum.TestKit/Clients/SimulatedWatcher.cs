@@ -14,7 +14,7 @@ namespace ActorQuorum.TestKit.Clients;
 /// times, it resumes from the next revision on another node. It checks that it receives every committed change in its range exactly once
 /// and in order, unless the change was compacted before it was read.
 /// </summary>
-internal sealed class SimulatedWatcher
+internal sealed class SimulatedWatcher(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed)
 {
     private const int MaxChanges = 8;
     private const int DelayDoublings = 11;
@@ -24,11 +24,8 @@ internal sealed class SimulatedWatcher
 
     /// <summary>Key ranges as in etcd: an empty end means a single key, and <c>\0</c> means all keys from the start key on.</summary>
     private static readonly (string Key, string End)[] s_ranges = [("k1", ""), ("k", "l"), ("k1", "k4"), ("k2", "\0")];
-    private readonly SimulatedCluster _cluster;
-    private readonly SplitMix64 _random;
-    private readonly CommittedChanges _committed;
-    private readonly WatchOptions _options;
-    private TimeSpan _maxDelay;
+    private readonly WatchOptions _options = ChooseOptions(random);
+    private TimeSpan _maxDelay = TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings));
     private readonly List<KeyVersion> _changes = [];
     private SimulatedNode? _node;
 
@@ -42,19 +39,6 @@ internal sealed class SimulatedWatcher
     private int _nextChangeIndex;
     private bool _isCatchingUp;
 
-    public SimulatedWatcher(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed)
-    {
-        _cluster = cluster;
-        _random = random;
-        _committed = committed;
-        var (key, end) = s_ranges[random.Below(s_ranges.Length)];
-        _options = new(new(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(end)))
-        {
-            SkipsPuts = random.Below(6) == 0, SkipsDeletes = random.Below(6) == 0,
-        };
-        _maxDelay = TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings));
-    }
-
     public bool IsUpToDate => FindUndelivered(long.MaxValue) is null;
 
     /// <summary>Makes the watcher read quickly and stay on one member, which must then deliver all remaining changes.</summary>
@@ -65,12 +49,21 @@ internal sealed class SimulatedWatcher
         _reconnectAt = TimeSpan.Zero;
     }
 
-    public void Start() => _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_checkInterval), CheckConnection);
+    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, s_checkInterval), CheckConnection);
+
+    private static WatchOptions ChooseOptions(SplitMix64 random)
+    {
+        var (key, end) = s_ranges[random.Below(s_ranges.Length)];
+        return new(new(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(end)))
+        {
+            SkipsPuts = random.Below(6) == 0, SkipsDeletes = random.Below(6) == 0,
+        };
+    }
 
     /// <summary>Reconnects if the node has stopped or it is time to switch nodes.</summary>
     private void CheckConnection()
     {
-        if (_node is null || _node.Actors != _actors || !_node.IsRunning || _cluster.Now >= _reconnectAt) Connect();
+        if (_node is null || _node.Actors != _actors || !_node.IsRunning || cluster.Now >= _reconnectAt) Connect();
         Start();
     }
 
@@ -78,19 +71,19 @@ internal sealed class SimulatedWatcher
     {
         _watch?.Dispose();
         _watch = null;
-        var nodes = _isCatchingUp ? _cluster.Members : _cluster.Nodes;
-        var node = nodes[(int)_random.Below(nodes.Count)];
+        var nodes = _isCatchingUp ? cluster.Members : cluster.Nodes;
+        var node = nodes[(int)random.Below(nodes.Count)];
         if (!node.IsRunning) return;
         _node = node;
         _actors = node.Actors;
-        _reconnectAt = _isCatchingUp ? TimeSpan.MaxValue : _cluster.Now + _random.Between(s_checkInterval, s_maxConnectionTime);
+        _reconnectAt = _isCatchingUp ? TimeSpan.MaxValue : cluster.Now + random.Between(s_checkInterval, s_maxConnectionTime);
         Watch? watch = null;
         watch = _watch = node.Watches.Open(_options, _nextRevision, () => ReadLater(watch!));
         ReadLater(watch);
-        _cluster.Coverage.Watches++;
+        cluster.Coverage.Watches++;
     }
 
-    private void ReadLater(Watch watch) => _cluster.Simulation.After(_random.Between(TimeSpan.Zero, _maxDelay), () =>
+    private void ReadLater(Watch watch) => cluster.Simulation.After(random.Between(TimeSpan.Zero, _maxDelay), () =>
     {
         if (watch == _watch && _node!.Actors == _actors) Read(watch);
     });
@@ -101,11 +94,11 @@ internal sealed class SimulatedWatcher
         WatchState state;
         try
         {
-            state = watch.Read(_changes, 1 + (int)_random.Below(MaxChanges), long.MaxValue);
+            state = watch.Read(_changes, 1 + (int)random.Below(MaxChanges), long.MaxValue);
         }
         catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.Corrupt)
         {
-            _reconnectAt = _cluster.Now;
+            _reconnectAt = cluster.Now;
             return;
         }
 
@@ -116,7 +109,7 @@ internal sealed class SimulatedWatcher
             return;
         }
 
-        if (mayDelay && !_isCatchingUp && _changes.Count > 0 && _cluster.SlowReads is { } slow && slow.Random.Below(4) == 0)
+        if (mayDelay && !_isCatchingUp && _changes.Count > 0 && cluster.SlowReads is { } slow && slow.Random.Below(4) == 0)
             slow.ContinueLater(_node!, () => DeliverAfterSlowRead(watch, state, slow));
         else
             Deliver(watch, state);
@@ -149,7 +142,7 @@ internal sealed class SimulatedWatcher
             if (failure.Problem != ValueProblem.Corrupt) throw CreateViolation($"needs a value that has been freed");
 
             // The watch must resume, possibly on another member.
-            _reconnectAt = _cluster.Now;
+            _reconnectAt = cluster.Now;
             return;
         }
 
@@ -158,8 +151,8 @@ internal sealed class SimulatedWatcher
             throw CreateViolation($"missed {missed}, and continues at revision {watch.NextRevision}");
         _nextRevision = watch.NextRevision;
         if (state == WatchState.Behind) ReadLater(watch);
-        else if (_random.Below(2) == 0) Wait(watch);
-        else _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
+        else if (random.Below(2) == 0) Wait(watch);
+        else cluster.Simulation.After(random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
     }
 
     /// <summary>Loads the values of the pending changes, and returns the exception if one is unavailable, or null on success.</summary>
@@ -192,7 +185,7 @@ internal sealed class SimulatedWatcher
             previous is null ? expected?.Previous : Encoding.UTF8.GetString(previous.Value.Span));
         if (actual != expected) throw CreateViolation($"got {actual}, expected {expected}");
         _nextChangeIndex++;
-        _cluster.Coverage.Watched++;
+        cluster.Coverage.Watched++;
     }
 
     /// <summary>Recovers from a compaction by skipping the lost changes and watching again from the compacted revision.</summary>
@@ -201,17 +194,17 @@ internal sealed class SimulatedWatcher
         if (watch.NextRevision >= watch.CompactedRevision)
             throw CreateViolation($"was ended at revision {watch.NextRevision}, but the compacted revision is {watch.CompactedRevision}");
         _nextRevision = watch.CompactedRevision;
-        while (_nextChangeIndex < _committed.All.Count && _committed.All[_nextChangeIndex].Revision < _nextRevision) _nextChangeIndex++;
-        _cluster.Coverage.WatchesCompacted++;
+        while (_nextChangeIndex < committed.All.Count && committed.All[_nextChangeIndex].Revision < _nextRevision) _nextChangeIndex++;
+        cluster.Coverage.WatchesCompacted++;
         Connect();
     }
 
     /// <summary>Returns the next undelivered change in the range, if its revision is less than <paramref name="below"/>.</summary>
     private CommittedChange? FindUndelivered(long below)
     {
-        for (; _nextChangeIndex < _committed.All.Count; _nextChangeIndex++)
+        for (; _nextChangeIndex < committed.All.Count; _nextChangeIndex++)
         {
-            var change = _committed.All[_nextChangeIndex];
+            var change = committed.All[_nextChangeIndex];
             if (change.Revision >= below) return null;
             if (_options.Keys.Contains(Encoding.UTF8.GetBytes(change.Key))
                 && !(change.Value is null ? _options.SkipsDeletes : _options.SkipsPuts))

@@ -15,16 +15,14 @@ namespace ActorQuorum.TestKit.Cluster;
 /// </summary>
 public sealed class ProgramContext
 {
-    private readonly UserProcess _process;
-
     internal ProgramContext(UserProcess process)
     {
-        _process = process;
+        Process = process;
         Client = process.Library.CreateClient();
     }
 
     /// <summary>The program's name.</summary>
-    public string Name => _process.Name;
+    public string Name => Process.Name;
 
     /// <summary>The production client, with the addresses of all nodes and the default options. Only its network is simulated.</summary>
     public QuorumClient Client { get; }
@@ -44,10 +42,10 @@ public sealed class ProgramContext
     /// The process's virtual clock. Pass it to <c>Task.Delay</c>, <c>CancellationTokenSource</c> and <c>PeriodicTimer</c>, so that they
     /// wait in virtual time.
     /// </summary>
-    public TimeProvider Time => field ??= new UserClock(_process);
+    public TimeProvider Time => field ??= new UserClock(Process);
 
     /// <inheritdoc cref="SimulatedCluster.Random"/>
-    public Random Random => _process.Host.Cluster.Random;
+    public Random Random => Process.Host.Cluster.Random;
 
     /// <summary>
     /// The services of the program's generic host, which is started with <c>StartHost</c> from the package ActorQuorum.TestKit.Hosting.
@@ -59,24 +57,24 @@ public sealed class ProgramContext
         internal set;
     }
 
-    internal UserProcess Process => _process;
+    internal UserProcess Process { get; }
 
     /// <summary>Creates a local actor system that runs in virtual time, and pauses and crashes with this process.</summary>
     /// <param name="config">Akka's settings. The simulator overrides those for threads, time, logging and remoting.</param>
     /// <returns>The actor system.</returns>
-    public ActorSystem CreateActorSystem(Config? config = null) => _process.Actors.Create(config, []);
+    public ActorSystem CreateActorSystem(Config? config = null) => Process.Actors.Create(config, []);
 
     /// <inheritdoc cref="CreateActorSystem(Config)"
     /// path="/*[not(self::param)]"/>
     /// <param name="config">Akka's settings. The simulator overrides those for threads, time, logging and remoting.</param>
     /// <param name="setups">Further setups. With <c>new QuorumSetup(program.Store)</c>, actors can persist in the cluster.</param>
-    public ActorSystem CreateActorSystem(Config? config, params Setup[] setups) => _process.Actors.Create(config, setups);
+    public ActorSystem CreateActorSystem(Config? config, params Setup[] setups) => Process.Actors.Create(config, setups);
 
     /// <summary>Writes a line to the cluster's log and to the recent events that are printed when a seed fails.</summary>
     /// <param name="text">The line.</param>
     public void Log(string text)
     {
-        var host = _process.Host;
+        var host = Process.Host;
         if (!host.Thread.CheckCurrent()) return;
         host.Cluster.Simulation.Trace.AddUnhashed(host.Cluster.Now, $"{Name}: {text}");
         host.Log(Name, new Info(Name, typeof(SimulatedProgram), text));

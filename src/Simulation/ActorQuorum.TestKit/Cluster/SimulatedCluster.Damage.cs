@@ -31,7 +31,7 @@ public sealed partial class SimulatedCluster
         ArgumentNullException.ThrowIfNull(node);
         TraceFault($"a bit of {key} flips on {node.Name}");
         node.FlipBit(key);
-        _invariants.Recorder?.FaultInjected("flip-bit", node);
+        Invariants.Recorder?.FaultInjected("flip-bit", node);
         _corruptKeys.Add(key);
         Coverage.FlippedBits++;
     }
@@ -55,7 +55,7 @@ public sealed partial class SimulatedCluster
     private void Repair(SimulatedNode node)
     {
         var actors = node.Actors;
-        _simulation.After(TimeSpan.Zero, () =>
+        Simulation.After(TimeSpan.Zero, () =>
         {
             // The node has crashed or restarted since it asked for the repair.
             if (node.Actors != actors) return;
@@ -71,7 +71,7 @@ public sealed partial class SimulatedCluster
             if (node.IsDurable) Reset(node);
             Coverage.Repairs++;
             RepairsInProgress++;
-            _simulation.After(s_repairTime, () =>
+            Simulation.After(s_repairTime, () =>
             {
                 RepairsInProgress--;
                 if (!node.HasProcess && !node.IsOutOfService) Restart(node);

@@ -25,7 +25,7 @@ public sealed partial class SimulatedCluster
     {
         ArgumentNullException.ThrowIfNull(node);
         TraceFault($"hand over {node.Name}");
-        _invariants.Recorder?.FaultInjected("hand-over", node);
+        Invariants.Recorder?.FaultInjected("hand-over", node);
         node.Actors?.HandOver();
     }
 
@@ -41,7 +41,7 @@ public sealed partial class SimulatedCluster
         }
 
         TraceFault($"stop {node.Name}");
-        _invariants.Recorder?.FaultInjected("stop", node);
+        Invariants.Recorder?.FaultInjected("stop", node);
         node.Stop(() =>
         {
             Coverage.CleanStops++;
@@ -74,7 +74,7 @@ public sealed partial class SimulatedCluster
         TraceFault($"pause {node.Name} for {duration.TotalMilliseconds:F0} ms");
         node.Pause(duration);
         node.Program?.Process.Pause(duration);
-        _invariants.Recorder?.Paused(node, duration);
+        Invariants.Recorder?.Paused(node, duration);
     }
 
     /// <summary>Makes the node's next flush fail. The node must then stop itself.</summary>
@@ -83,7 +83,7 @@ public sealed partial class SimulatedCluster
     {
         ArgumentNullException.ThrowIfNull(node);
         TraceFault($"the next flush of {node.Name} fails");
-        _invariants.Recorder?.FaultInjected("flush-fails", node);
+        Invariants.Recorder?.FaultInjected("flush-fails", node);
         node.Disk.FailNextFlush();
     }
 
@@ -94,7 +94,7 @@ public sealed partial class SimulatedCluster
     {
         ArgumentNullException.ThrowIfNull(node);
         TraceFault($"{node.Name} has {freeBytes} bytes free");
-        if (freeBytes != long.MaxValue) _invariants.Recorder?.FaultInjected("full-disk", node);
+        if (freeBytes != long.MaxValue) Invariants.Recorder?.FaultInjected("full-disk", node);
         node.Disk.Fill(freeBytes);
     }
 
@@ -106,7 +106,7 @@ public sealed partial class SimulatedCluster
         if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
         TraceFault($"wipe {node.Name}");
         node.WipeDisk();
-        _invariants.Recorder?.DiskChanged("wipe", node);
+        Invariants.Recorder?.DiskChanged("wipe", node);
         Coverage.Wipes++;
     }
 }

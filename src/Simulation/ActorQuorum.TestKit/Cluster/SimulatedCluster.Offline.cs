@@ -29,8 +29,8 @@ public sealed partial class SimulatedCluster
         ulong[] clusterIds = [.. _nodes.Concat(_soloNodes).Select(known => known.ClusterId)];
         var recordedLog = node.RecordedLog ?? throw new InvalidOperationException($"{node.Name} has never run, so its disk is empty");
         var snapshot = node.Snapshot?.Header.Metadata ?? SnapshotMetadata.None;
-        var soloNode = node.MakeSolo(_invariants.Committed.Entries);
-        _invariants.Recorder?.DiskChanged("solo", node);
+        var soloNode = node.MakeSolo(Invariants.Committed.Entries);
+        Invariants.Recorder?.DiskChanged("solo", node);
         Coverage.Solos++;
         soloNode.Invariants.Add(new SoloKeepsDurableEntries(recordedLog, snapshot, clusterIds, soloNode.Invariants.Committed));
         AddSoloNode(soloNode);
@@ -42,8 +42,8 @@ public sealed partial class SimulatedCluster
     {
         RequireStopped(node);
         TraceFault($"restore a backup on {node.Name}");
-        var soloNode = node.RestoreBackup(backup, _invariants.Committed.Entries, intent);
-        _invariants.Recorder?.DiskChanged("solo", node);
+        var soloNode = node.RestoreBackup(backup, Invariants.Committed.Entries, intent);
+        Invariants.Recorder?.DiskChanged("solo", node);
         Coverage.Solos++;
         Coverage.Restores++;
         AddSoloNode(soloNode);
@@ -55,7 +55,7 @@ public sealed partial class SimulatedCluster
     {
         RequireStopped(node);
         TraceFault($"an old copy replaces the directory of {node.Name}");
-        _invariants.Recorder?.FaultInjected("old-copy", node);
+        Invariants.Recorder?.FaultInjected("old-copy", node);
         Coverage.OldCopies++;
         node.RestoreCopy(copy);
     }
@@ -82,7 +82,7 @@ public sealed partial class SimulatedCluster
         node.ResetDisk();
         Coverage.Resets++;
         var member = node.OriginalNode is null ? node : node.Rejoin();
-        _invariants.Recorder?.DiskChanged("reset", member);
+        Invariants.Recorder?.DiskChanged("reset", member);
         return member;
     }
 

@@ -79,7 +79,7 @@ public sealed partial class SimulatedCluster
         foreach (var request in _requests.ToArray()) request.FailIfDisconnected();
     }
 
-    internal long LatestRevision => _nodes.Where(node => node.IsRunning).Select(node => node.Revision).DefaultIfEmpty().Max();
+    internal long LatestRevision => RunningNodes.Select(node => node.Revision).DefaultIfEmpty().Max();
 
     /// <summary>Sends an encoded request. The revision of a response about a lease is not checked.</summary>
     internal SimulatedRequest Send(
@@ -92,7 +92,7 @@ public sealed partial class SimulatedCluster
         // Everything that any node has applied is committed, so a linearizable response must have at least the highest revision of any
         // node. Only the node's own revision is required if it has left to form its own cluster (it has an OriginalNode), or if the test
         // lets the members' histories diverge (AllowsForks). A stopped node then has no minimum.
-        var minRevision = node.OriginalNode is null && !_invariants.AllowsForks ? LatestRevision : node.IsRunning ? node.Revision : 0;
+        var minRevision = node.OriginalNode is null && !Invariants.AllowsForks ? LatestRevision : node.IsRunning ? node.Revision : 0;
         Request? sent = null;
         var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? minRevision : 0)
         {
@@ -106,7 +106,7 @@ public sealed partial class SimulatedCluster
         if (node.IsRunning) request.Submit(request.ReplyTo);
 
         // A running node fails the request at its timeout. This timer covers the case in which the node is down or stops itself.
-        _simulation.After(TimeSpan.FromSeconds(Math.Max(0, timeoutSeconds)), request.FailIfDisconnected);
+        Simulation.After(TimeSpan.FromSeconds(Math.Max(0, timeoutSeconds)), request.FailIfDisconnected);
         return request;
     }
 }

@@ -27,8 +27,6 @@ public sealed partial class SimulatedCluster
     /// <summary>On average, one seed in this many passes all messages through the wire codec.</summary>
     private const int SeedsPerEncoding = 8;
 
-    private readonly Simulation _simulation;
-    private readonly InvariantSet _invariants;
     private readonly List<SimulatedNode> _nodes = [];
     private readonly Func<MemberContact, MemberContact[], SimulatedNode> _createNode;
 
@@ -57,24 +55,24 @@ public sealed partial class SimulatedCluster
         ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, 15);
         Seed = seed;
         Log = new(logger ?? NullLogger.Instance);
-        _simulation = simulation ?? new(seed);
-        _invariants = new(_simulation, _nodes);
-        Network = new(_simulation, _invariants.Coverage)
+        Simulation = simulation ?? new(seed);
+        Invariants = new(Simulation, _nodes);
+        Network = new(Simulation, Invariants.Coverage)
         {
-            Delivered = _invariants.Renewals.OnDelivered,
+            Delivered = Invariants.Renewals.OnDelivered,
             EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).Below(SeedsPerEncoding) == 0,
-            IsCommitted = _invariants.Writes.IsCommitted,
+            IsCommitted = Invariants.Writes.IsCommitted,
         };
 
         // One committed history per cluster. A node that leaves to run standalone (solo mode) starts a history of its own.
-        _clusterHistories = [new(_invariants.Committed)];
-        _invariants.Add(new ClustersStaySeparate(_clusterHistories, _clusterHistories[0]));
+        _clusterHistories = [new(Invariants.Committed)];
+        Invariants.Add(new ClustersStaySeparate(_clusterHistories, _clusterHistories[0]));
         MemberContact[] members = [.. founders ?? Enumerable.Range(1, nodes).Select(CreateContact)];
         _createNode = (member, all) =>
         {
             var options = new NodeOptions { Name = member.Name, DataDirectory = "data", ClusterName = "simulated", Members = all };
             if (configure is not null) options = configure(options);
-            var node = new SimulatedNode(_nodes.Count + 1, _simulation, Network, options, _invariants, Log.CreateLogger(options.Name))
+            var node = new SimulatedNode(_nodes.Count + 1, Simulation, Network, options, Invariants, Log.CreateLogger(options.Name))
             {
                 RepairRequested = Repair,
                 InstalledRelease = release,
@@ -98,23 +96,25 @@ public sealed partial class SimulatedCluster
     public IReadOnlyList<SimulatedNode> Nodes => _nodes;
 
     /// <summary>The virtual time since the start.</summary>
-    public TimeSpan Now => _simulation.Now;
+    public TimeSpan Now => Simulation.Now;
 
     /// <summary>The number of simulation steps so far. Each step runs one actor's mailbox or one scheduled event.</summary>
-    public long Steps => _simulation.Steps;
+    public long Steps => Simulation.Steps;
 
     /// <summary>A hash of all events so far. The same seed and the same calls give the same hash on every machine.</summary>
-    public ulong TraceHash => _simulation.Trace.Hash;
+    public ulong TraceHash => Simulation.Trace.Hash;
 
     /// <summary>The last events that were recorded as text.</summary>
-    public IReadOnlyCollection<string> LastEvents => _simulation.Trace.Latest;
+    public IReadOnlyCollection<string> LastEvents => Simulation.Trace.Latest;
 
-    internal CoverageCounts Coverage => _invariants.Coverage;
+    internal IEnumerable<SimulatedNode> RunningNodes => _nodes.Where(node => node.IsRunning);
 
-    internal InvariantSet Invariants => _invariants;
+    internal CoverageCounts Coverage => Invariants.Coverage;
+
+    internal InvariantSet Invariants { get; }
 
     /// <summary>The number of entries ever committed.</summary>
-    public int Committed => _invariants.Committed.Entries.Count;
+    public int Committed => Invariants.Committed.Entries.Count;
 
     /// <summary>The running leader with the highest term, or null. It can be a node that has not yet noticed its isolation.</summary>
     public SimulatedNode? Leader => _nodes.Where(node => node.IsRunning && node.Role == Role.Leader).MaxBy(node => node.Term);
@@ -123,7 +123,7 @@ public sealed partial class SimulatedCluster
 
     internal SimulatedNetwork Network { get; }
 
-    internal Simulation Simulation => _simulation;
+    internal Simulation Simulation { get; }
 
     /// <summary>Returns the node with this name.</summary>
     /// <param name="name">n1, n2, ...</param>
@@ -132,11 +132,11 @@ public sealed partial class SimulatedCluster
 
     /// <summary>Writes every event as text from now on.</summary>
     /// <param name="writer">The writer; null to stop writing.</param>
-    public void WriteTraceTo(TextWriter? writer) => _simulation.Trace.Writer = writer;
+    public void WriteTraceTo(TextWriter? writer) => Simulation.Trace.Writer = writer;
 
     /// <summary>Starts recording the events within a time window, for later playback.</summary>
     internal RunRecorder Record(RecordingWindow window, CancellationToken cancellationToken = default) =>
-        _invariants.Recorder = Network.Recorder = new(this, window, cancellationToken);
+        Invariants.Recorder = Network.Recorder = new(this, window, cancellationToken);
 
     /// <summary>Runs the cluster for the specified time.</summary>
     /// <param name="duration">The virtual time to run.</param>
@@ -187,16 +187,16 @@ public sealed partial class SimulatedCluster
 
     /// <inheritdoc cref="Simulation.RunUntil"/>
     internal bool TryRunUntil(Func<bool> isReached, TimeSpan within) =>
-        _userHost?.RunUntil(isReached, within) ?? _simulation.RunUntil(isReached, within);
+        _userHost?.RunUntil(isReached, within) ?? Simulation.RunUntil(isReached, within);
 
     /// <summary>Records a fault, or its end, in the trace.</summary>
     internal void TraceFault(FormattableString what)
     {
         // A fault can resume a program before the next step, so the calling thread must already count as the simulation's thread.
-        _simulation.ThreadId = Environment.CurrentManagedThreadId;
+        Simulation.ThreadId = Environment.CurrentManagedThreadId;
         var text = FormattableString.Invariant(what);
-        _simulation.Trace.Add(Now, TraceKind.Fault, text);
-        _simulation.Timeline.Note(Now, TimelineEntryKind.Note, "test", text);
+        Simulation.Trace.Add(Now, TraceKind.Fault, text);
+        Simulation.Timeline.Note(Now, TimelineEntryKind.Note, "test", text);
     }
 
     /// <summary>Creates a member with placeholder peer and client addresses.</summary>

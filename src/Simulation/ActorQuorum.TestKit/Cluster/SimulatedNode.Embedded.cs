@@ -16,10 +16,10 @@ public sealed partial class SimulatedNode
     /// </summary>
     internal void StartInside(SimulatedProcess application, NodeOptions options, QuorumBuilder builder)
     {
-        _options = WithFixedMemory(options) with
+        Options = WithFixedMemory(options) with
         {
-            ClusterName = _options.ClusterName, Members = _options.Members, Join = _options.Join, JoinAddresses = [],
-            DataDirectory = _options.DataDirectory, Storage = _options.Storage,
+            ClusterName = Options.ClusterName, Members = Options.Members, Join = Options.Join, JoinAddresses = [],
+            DataDirectory = Options.DataDirectory, Storage = Options.Storage,
         };
         Builder = builder;
         StartProcess(application);

@@ -46,8 +46,8 @@ public sealed partial class SimulatedNode
     /// <summary>Clears the log, the term and the vote.</summary>
     internal void ResetDisk()
     {
-        _invariants.Wiped(this);
-        using (var offlineStore = OfflineNodeStore.Open(Disk, _options)) offlineStore.Reset(Machine.NewIncarnation);
+        Invariants.Wiped(this);
+        using (var offlineStore = OfflineNodeStore.Open(Disk, Options)) offlineStore.Reset(Machine.NewIncarnation);
         RecordedLog = null;
         _era++;
         _indexBeforeRollback = 0;
@@ -87,7 +87,7 @@ public sealed partial class SimulatedNode
     {
         const string path = "backups/cluster.snap";
         var disk = SimulatedDisk.Restore(_simulation.Random.Next(), new Dictionary<string, byte[]> { [path] = backup });
-        var (head, _) = new SnapshotRestore(disk, _options, Machine.NewIncarnation) { Intent = intent }.RestoreAlone(
+        var (head, _) = new SnapshotRestore(disk, Options, Machine.NewIncarnation) { Intent = intent }.RestoreAlone(
             disk.OpenRead(path), path, _simulation.Random.Next, Machine.Clock.GetUtcNow());
         return MoveToSoloCluster(disk, era: 1, [.. committed.Take((int)head.Index)], isRestored: true);
     }
@@ -111,7 +111,7 @@ public sealed partial class SimulatedNode
     internal SimulatedNode MakeSolo(IReadOnlyList<(Entry Entry, long InTerm)> committed)
     {
         var storedEntries = ReadStoredEntries(out var baseIndex, out var term);
-        using (var offlineStore = OfflineNodeStore.Open(Disk, _options))
+        using (var offlineStore = OfflineNodeStore.Open(Disk, Options))
             offlineStore.MakeSolo(offlineStore.Read(), Machine.NewIncarnation, _simulation.Random.Next, Machine.Clock.GetUtcNow());
 
         // All entries on the disk count as committed in the new cluster, even if the old cluster never commits some of them.
@@ -127,7 +127,7 @@ public sealed partial class SimulatedNode
     {
         List<SimulatedNode> soloCluster = [];
         var invariants = new InvariantSet(_simulation, soloCluster, history) { Snapshots = { IsRestored = isRestored } };
-        var soloNode = new SimulatedNode(Number, _simulation, _network, _options, invariants, _logger)
+        var soloNode = new SimulatedNode(Number, _simulation, _network, Options, invariants, _logger)
         {
             OriginalNode = this,
             Builder = Builder,
@@ -144,9 +144,9 @@ public sealed partial class SimulatedNode
 
     private IReadOnlyList<Entry> ReadStoredEntries(out long baseIndex, out long term)
     {
-        using var directory = DataDirectory.OpenStopped(Disk, _options.DataDirectory);
+        using var directory = DataDirectory.OpenStopped(Disk, Options.DataDirectory);
         using var storage = LiveStorage.Open(
-            Disk, directory, _options.Log, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)), isOwner: false);
+            Disk, directory, Options.Log, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)), isOwner: false);
         using var log = storage.Log;
         baseIndex = storage.Durable.Base.Index;
         term = storage.Durable.State.Term;

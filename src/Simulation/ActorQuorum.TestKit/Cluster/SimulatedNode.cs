@@ -43,10 +43,7 @@ public sealed partial class SimulatedNode
 
     private readonly Simulation _simulation;
     private readonly SimulatedNetwork _network;
-    private NodeOptions _options;
     private readonly ILogger _logger;
-    private readonly InvariantSet _invariants;
-    private SimulatedProcess? _process;
     private LiveStorage? _storage;
     private KeyValueStore? _store;
 
@@ -56,8 +53,8 @@ public sealed partial class SimulatedNode
         Number = number;
         _simulation = simulation;
         _network = network;
-        _options = WithFixedMemory(options);
-        _invariants = invariants;
+        Options = WithFixedMemory(options);
+        Invariants = invariants;
         _logger = logger;
         Machine = new(simulation);
         Values = new(this);
@@ -66,13 +63,13 @@ public sealed partial class SimulatedNode
     }
 
     /// <summary>The name of the node.</summary>
-    public string Name => _options.Name;
+    public string Name => Options.Name;
 
     /// <summary>Whether the node is running.</summary>
-    public bool IsRunning => _process is { IsStopped: false };
+    public bool IsRunning => Process is { IsStopped: false };
 
     /// <summary>Why the node stopped itself, or null.</summary>
-    public Exception? Failure => _process?.Failure;
+    public Exception? Failure => Process?.Failure;
 
     /// <summary>The current role. The node must be running.</summary>
     public Role Role => Core.Role;
@@ -179,7 +176,7 @@ public sealed partial class SimulatedNode
 
     internal ValueInspector Values { get; }
 
-    internal string ValueDirectory => EraDirectories.GetValuePath(_options.DataDirectory, _era);
+    internal string ValueDirectory => EraDirectories.GetValuePath(Options.DataDirectory, _era);
 
     /// <summary>
     /// The unique ID of the node's data directory, which changes when the directory is replaced; zero before the first start.
@@ -190,7 +187,7 @@ public sealed partial class SimulatedNode
 
     internal MemberId Id => Identity.Self.Id;
 
-    internal bool IsDurable => _options.Storage == StorageKind.Disk;
+    internal bool IsDurable => Options.Storage == StorageKind.Disk;
 
     /// <summary>Whether the cluster has registered the node's current data directory, which a node needs before it may vote.</summary>
     internal bool IsDirectoryRegistered => RecordedLog?.State.Proven == true;
@@ -198,7 +195,7 @@ public sealed partial class SimulatedNode
     /// <summary>Whether the node has a process, including one that has failed and has not been cleaned up yet.</summary>
     internal bool HasProcess => Actors is not null;
 
-    internal string LogDirectory => DataDirectory.GetLogDirectory(_options.DataDirectory, _era);
+    internal string LogDirectory => DataDirectory.GetLogDirectory(Options.DataDirectory, _era);
 
     internal SimulatedDisk Disk { get; set; }
 
@@ -213,16 +210,16 @@ public sealed partial class SimulatedNode
     /// <summary>The last index on disk, in the log or in a snapshot. With in-memory storage, applied entries count as well.</summary>
     internal long DurableIndex => Math.Max(RecordedLog?.LastIndex ?? 0, IsDurable ? SnapshotIndex : AppliedIndex);
 
-    internal NodeOptions Options => _options;
+    internal NodeOptions Options { get; private set; }
 
-    internal TimeSpan ElectionTimeout => _options.Election.Timeout;
+    internal TimeSpan ElectionTimeout => Options.Election.Timeout;
 
     /// <summary>The node's actors, or null if it is not running.</summary>
     internal RaftActors? Actors { get; private set; }
 
-    internal InvariantSet Invariants => _invariants;
+    internal InvariantSet Invariants { get; }
 
-    internal SimulatedProcess? Process => _process;
+    internal SimulatedProcess? Process { get; private set; }
 
     internal RaftCore Core => Actors?.Core ?? throw new InvalidOperationException($"{Name} is not running");
 
@@ -230,7 +227,7 @@ public sealed partial class SimulatedNode
 
     internal DiskSpaceAccount DiskSpace => Actors!.Replica.Disk!;
 
-    internal LimitOptions Limits => _options.Limits;
+    internal LimitOptions Limits => Options.Limits;
 
     private KeyValueStore Store => _store ?? throw new InvalidOperationException($"{Name} is not running");
 
@@ -248,7 +245,7 @@ public sealed partial class SimulatedNode
         catch (NewerFormatException) when (InstalledRelease == SimulatedReleases.Older)
         {
             // The data is too new for the older release, so upgrade the node, as the error message tells an operator to do.
-            _invariants.Features.OnReleaseTooOld(this, InstalledRelease);
+            Invariants.Features.OnReleaseTooOld(this, InstalledRelease);
             InstalledRelease = SimulatedReleases.Newer;
             StartProcess();
         }
@@ -270,16 +267,16 @@ public sealed partial class SimulatedNode
         {
             Limits =
             {
-                QuotaBytes = _options.Log.QuotaBytes ?? long.MaxValue,
-                IsQuotaFixed = _options.Log.QuotaBytes is not null,
-                DiskQuotaBytes = _options.Log.DiskQuotaBytes ?? long.MaxValue,
+                QuotaBytes = Options.Log.QuotaBytes ?? long.MaxValue,
+                IsQuotaFixed = Options.Log.QuotaBytes is not null,
+                DiskQuotaBytes = Options.Log.DiskQuotaBytes ?? long.MaxValue,
             },
             Commands = InstalledRelease,
         };
         store.Watches.Run = compare => process.After(s_watchMatchDelay, compare);
         Disk.MaxOpenFiles = StorageKeepsItsDescriptors.Limit;
-        Identity = NodeIdentityResolver.Find(Disk, _options);
-        var storage = LiveStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
+        Identity = NodeIdentityResolver.Find(Disk, Options);
+        var storage = LiveStorage.Open(Disk, Options, Identity, Machine.NewIncarnation, store);
 
         // When the node discards a value file, record the file as corrupt, so that the invariants do not report its missing values as a
         // bug.
@@ -292,35 +289,35 @@ public sealed partial class SimulatedNode
         };
         var stored = NodeIdentityResolver.FromStorage(Identity, storage);
         var peers = new SimulatedPeers(
-            _network, Id, stored.Members.Select(member => member.Id).Where(id => id != Id), message => _invariants.Sent(this, message),
+            _network, Id, stored.Members.Select(member => member.Id).Where(id => id != Id), message => Invariants.Sent(this, message),
             () => Actors?.View.MayNotKnowItsLeader == true);
         var previousLog = RecordedLog;
-        (_process, _storage, _store, RecordedLog) = (process, storage, store, log);
+        (Process, _storage, _store, RecordedLog) = (process, storage, store, log);
         (Release, HighestReleaseLevel) = (InstalledRelease, Math.Max(HighestReleaseLevel, InstalledRelease.SupportedLevel));
-        if (previousLog is not null && IsDurable) _invariants.Recovered(this, previousLog, storage.Durable);
-        _invariants.Started(this, storage.Durable);
-        var replica = new Replica(_options, stored, storage, store, peers, _ => _logger)
+        if (previousLog is not null && IsDurable) Invariants.Recovered(this, previousLog, storage.Durable);
+        Invariants.Started(this, storage.Durable);
+        var replica = new Replica(Options, stored, storage, store, peers, _ => _logger)
         {
             Seed = _simulation.Random.Next(),
             Log = log,
             IsCopy = HasCopiedFiles,
-            Disk = new(Disk, _options.DataDirectory, _options.Log.ReserveBytes, process.Clock) { Period = TimeSpan.Zero },
+            Disk = new(Disk, Options.DataDirectory, Options.Log.ReserveBytes, process.Clock) { Period = TimeSpan.Zero },
             Repair = () => RepairRequested?.Invoke(this),
             ReplaceDirectory = ReplaceDirectory,
-            Reload = _options.Log.InstallBytes is null ? null : () => ReloadRequested?.Invoke(this),
+            Reload = Options.Log.InstallBytes is null ? null : () => ReloadRequested?.Invoke(this),
         };
-        Actors = new(process.CreateActorHost(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), replica);
+        Actors = new(process.CreateActorHost(Options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), replica);
 
         // The actors have taken over the recovered log entries, so the storage can release its copies.
         storage.ForgetCommands();
-        Actors.Core.Watcher = new InvariantCoreObserver(this, _invariants, _network.Subscriptions);
+        Actors.Core.Watcher = new InvariantCoreObserver(this, Invariants, _network.Subscriptions);
         process.Stepped = () =>
         {
             // HasCopiedFiles tells a starting node that its data directory was restored from a file backup. Clear it once the Raft core has
             // stopped treating the directory as a copy, so that the next start is a normal one.
             HasCopiedFiles = HasCopiedFiles && Actors?.Core.IsCopy != false;
             StorageKeepsItsDescriptors.Check(this);
-            _invariants.Stepped(this);
+            Invariants.Stepped(this);
         };
 
         // The process ID is random and, because of the lowest bit, never zero. The contact's numbers are placeholders, because the
@@ -331,7 +328,7 @@ public sealed partial class SimulatedNode
             Contact = new(Name, Name, 1, 0), SupportedLevel = Math.Max(store.Commands.SupportedLevel, FeatureLevel.Previous),
             GetClusterLevel = () => store.Level, GetAnnouncement = () => replica.View.Announcement,
         };
-        _network.Connect(new(Number, identity, Actors.Host, peers.IsPeer, process, _invariants));
+        _network.Connect(new(Number, identity, Actors.Host, peers.IsPeer, process, Invariants));
     }
 
     /// <summary>Stops the node gracefully: pending requests are completed or failed, and then the log is closed.</summary>
@@ -351,23 +348,23 @@ public sealed partial class SimulatedNode
     /// </summary>
     internal void Crash(CrashMode mode)
     {
-        _process?.Crash();
+        Process?.Crash();
 
         // A watch could otherwise keep trying to read from the closed files.
         if (Values.Store is { Files.IsEmpty: false }) Watches.Stop();
         _storage?.Dispose();
         Actors?.Handlers?.Dispose();
         _network.Disconnect(Id);
-        if (mode is CrashMode.Tear or CrashMode.Sectors && Disk.HasUnflushedBytes(ValueDirectory)) _invariants.Coverage.Values.TornFiles++;
+        if (mode is CrashMode.Tear or CrashMode.Sectors && Disk.HasUnflushedBytes(ValueDirectory)) Invariants.Coverage.Values.TornFiles++;
         Disk.Crash(mode);
         (Actors, _store) = (null, null);
-        _invariants.Crashed(this);
+        Invariants.Crashed(this);
     }
 
     /// <summary>Replaces the disk of a stopped node with an empty one.</summary>
     internal void WipeDisk()
     {
-        _invariants.Wiped(this);
+        Invariants.Wiped(this);
         Disk = new(_simulation.Random.Next());
         RecordedLog = null;
 
@@ -381,8 +378,8 @@ public sealed partial class SimulatedNode
     /// </summary>
     internal void JoinAs(ulong clusterId, IReadOnlyList<MemberInfo> members)
     {
-        _options = _options with { Join = new(clusterId, Id, members) };
-        Identity = ClusterIdentity.Create(_options);
+        Options = Options with { Join = new(clusterId, Id, members) };
+        Identity = ClusterIdentity.Create(Options);
     }
 
     /// <summary>Changes the store without a log entry, to test that the invariants detect the change.</summary>
@@ -407,5 +404,5 @@ public sealed partial class SimulatedNode
     /// <summary>Returns an entry of the Raft log. An entry that was evicted from memory is taken from <see cref="RecordedLog"/>.</summary>
     internal Entry GetEntry(long index) => index >= Core.Log.FirstLoadedIndex ? Core.Log[index] : RecordedLog![index];
 
-    internal void Pause(TimeSpan duration) => _process?.Pause(duration);
+    internal void Pause(TimeSpan duration) => Process?.Pause(duration);
 }

@@ -24,7 +24,6 @@ public sealed class SimulatedRequest
     /// The actors of the process that received the request, or null if the node was down. A restart replaces the node's actors.
     /// </summary>
     private readonly RaftActors? _receiver;
-    private CommandResult? _result;
 
     private readonly long _minRevision;
 
@@ -49,10 +48,10 @@ public sealed class SimulatedRequest
     internal Action? Completed { get; set; }
 
     /// <summary>Whether the request has completed with a response or an error. It fails if the node stops first.</summary>
-    public bool IsEnded => _result is not null || Error is not null;
+    public bool IsEnded => Result is not null || Error is not null;
 
     /// <summary>The result, or null if the request is pending or has failed.</summary>
-    public CommandResult? Result => _result;
+    public CommandResult? Result { get; private set; }
 
     /// <summary>The error, or null.</summary>
     public QuorumError? Error { get; private set; }
@@ -61,7 +60,7 @@ public sealed class SimulatedRequest
     public string? Message { get; private set; }
 
     /// <summary>The value that a read returned, or null.</summary>
-    public string? Value => _result is null ? null : StringCommands.ReadValue(_result);
+    public string? Value => Result is null ? null : StringCommands.ReadValue(Result);
 
     internal IReplyTo ReplyTo => new Reply(this);
 
@@ -85,7 +84,7 @@ public sealed class SimulatedRequest
     {
         // A client that has timed out ignores the response.
         if (Error is not null) return;
-        Core.Invariant.Check(_result is null, "a request was answered twice");
+        Core.Invariant.Check(Result is null, "a request was answered twice");
 
         // The revision of an UnknownCommand rejection is not checked, because the node produces it without reading its state.
         if (result.Revision < _minRevision && result.Code != Rejection.UnknownCommand.Code)
@@ -99,7 +98,7 @@ public sealed class SimulatedRequest
         // A node must apply a write to its own store before it responds.
         if (IsWrite && result.Revision > _receiver!.View.State.View.Revision)
             throw new GuaranteeViolationException("AppliedBeforeAnswer", $"{_node.Name} answers a write that it has not applied yet");
-        _result = result;
+        Result = result;
         Completed?.Invoke();
     }
 
@@ -143,7 +142,7 @@ public sealed class SimulatedRequest
     private void Fail(QuorumError error, string message)
     {
         if (Error is not null) return;
-        Core.Invariant.Check(_result is null, "a request was answered and failed");
+        Core.Invariant.Check(Result is null, "a request was answered and failed");
         Error = error;
         Message = message;
         Completed?.Invoke();

@@ -6,6 +6,7 @@ using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Snapshots;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.TestKit.Cluster;
 
@@ -46,10 +47,12 @@ internal sealed class ValueInspector(SimulatedNode node)
     /// </summary>
     public IEnumerable<KeyVersion> VersionsInFiles => HasCorruptIndex
         ? []
-        : node.Actors!.View.State.View.Keys.Versions().Where(version => version.Reference is not null);
+        : View.Keys.Versions().Where(version => version.Reference is not null);
 
     /// <summary>Whether a fault has corrupted an index file that the node's current state uses.</summary>
-    public bool HasCorruptIndex => node.Actors!.View.State.View.Index.Older.Files.Any(IsCorrupt);
+    public bool HasCorruptIndex => View.Index.Older.Files.Any(IsCorrupt);
+
+    private KeyValueView View => node.Actors!.View.State.View;
 
     private IEnumerable<KeyVersion> Unreadable => VersionsInFiles.Where(version => !IsReadable(Store!, version.Reference!.Value));
 
@@ -104,13 +107,13 @@ internal sealed class ValueInspector(SimulatedNode node)
             .ToHashSet();
 
         // The on-disk layers (sorted runs) of the key index.
-        var runs = node.Actors!.View.State.View.Index.Older;
+        var runs = View.Index.Older;
         if (runs.All.Length > MergePlanner.MaxLayers) return $"{node.Name} has {runs.All.Length} layers in its index";
         exemptPaths.UnionWith(runs.Files.Select(run => store.Files.GetPath(run.File.Number)));
         var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !exemptPaths.Contains(file.Path)).Sum(file => file.Length);
         var usedBytes = runs.IsEmpty
             ? VersionsInFiles.Sum(version => version.ValueLength)
-            : node.Actors.View.State.View.Keys.Sizes.DiskBytes;
+            : View.Keys.Sizes.DiskBytes;
 
         // Reclaiming garbage rewrites the index, or the snapshot if there are no index files. The node does that only when the garbage is
         // worth the cost, so a larger index permits more garbage.
@@ -166,9 +169,8 @@ internal sealed class ValueInspector(SimulatedNode node)
     /// </summary>
     private bool IsInUse(KeyVersion version)
     {
-        var view = node.Actors!.View.State.View;
-        var compacted = view.Watermark.For(version.Key);
+        var compacted = View.Watermark.For(version.Key);
         return version.ModRevision > compacted
-            || (view.Keys.TryFind(version.Key, compacted, out var oldest) && version.IsSame(oldest.Newest));
+            || (View.Keys.TryFind(version.Key, compacted, out var oldest) && version.IsSame(oldest.Newest));
     }
 }

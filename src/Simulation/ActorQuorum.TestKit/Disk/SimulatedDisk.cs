@@ -27,7 +27,6 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private readonly FileSharing _sharing = new();
     private SortedDictionary<string, DiskContent> _names = new(DiskPaths.Comparer);
     private SortedDictionary<string, DiskContent> _durableNames = new(DiskPaths.Comparer);
-    private FileDescriptorBudget _descriptors = FileDescriptorBudget.Unlimited;
     private long _sizeBytes = capacityBytes;
     private bool _hasLinks;
 
@@ -67,7 +66,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public string[] Paths => [.. _names.Keys];
 
-    public FileDescriptorBudget Descriptors => _descriptors;
+    public FileDescriptorBudget Descriptors { get; private set; } = FileDescriptorBudget.Unlimited;
 
     /// <summary>How many files can be open at once. Set it before a node starts.</summary>
     public int MaxOpenFiles
@@ -76,7 +75,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         set
         {
             _sharing.MaxHandles = value;
-            _descriptors = new(value, () => _sharing.HandleCount);
+            Descriptors = new(value, () => _sharing.HandleCount);
         }
     }
 

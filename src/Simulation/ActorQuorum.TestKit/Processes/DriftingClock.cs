@@ -7,17 +7,16 @@ internal sealed class DriftingClock(Simulation simulation) : TimeProvider
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private TimeSpan _changedAt = simulation.Now;
     private TimeSpan _localAtChange = simulation.Now;
-    private long _drift;
 
     /// <summary>The drift in parts per million; negative if the clock is slow.</summary>
     public long DriftPerMillion
     {
-        get => _drift;
+        get;
         set
         {
             _localAtChange = Local;
             _changedAt = simulation.Now;
-            _drift = value;
+            field = value;
         }
     }
 
@@ -29,14 +28,14 @@ internal sealed class DriftingClock(Simulation simulation) : TimeProvider
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    private TimeSpan Local => _localAtChange + Scale(simulation.Now - _changedAt, Million + _drift, Million);
+    private TimeSpan Local => _localAtChange + Scale(simulation.Now - _changedAt, Million + DriftPerMillion, Million);
 
     public override long GetTimestamp() => Local.Ticks;
 
     public override DateTimeOffset GetUtcNow() => Epoch + Local + WallClockError;
 
     /// <summary>Converts a duration on this clock to the simulation's time.</summary>
-    public TimeSpan ToVirtual(TimeSpan local) => Scale(local, Million, Million + _drift);
+    public TimeSpan ToVirtual(TimeSpan local) => Scale(local, Million, Million + DriftPerMillion);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {

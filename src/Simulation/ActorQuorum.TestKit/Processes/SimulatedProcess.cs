@@ -31,13 +31,6 @@ internal sealed class SimulatedProcess
     private static readonly Config Default = ConfigurationFactory.Default();
     private static readonly BootstrapSetup Settings = CreateSetup(ConfigurationFactory.Empty, ConfigurationFactory.Empty);
 
-    /// <summary>
-    /// The process that is running or starting on this thread. Akka creates executors and schedulers through reflection, so they
-    /// read their process from this field instead of a constructor argument.
-    /// </summary>
-    [ThreadStatic]
-    private static SimulatedProcess? s_current;
-
     private readonly Simulation _simulation;
     private readonly long _nodeNumber;
     private readonly Func<TimeSpan>? _maxTurnDelay;
@@ -73,16 +66,16 @@ internal sealed class SimulatedProcess
         AkkaInternals.Check(System);
     }
 
-    /// <summary>The process that is running on this thread, or null.</summary>
-    internal static SimulatedProcess? Running
-    {
-        get => s_current;
-        set => s_current = value;
-    }
+    /// <summary>
+    /// The process that is running or starting on this thread, or null. Akka creates executors and schedulers through reflection, so they
+    /// read their process from here instead of a constructor argument.
+    /// </summary>
+    [field: ThreadStatic]
+    internal static SimulatedProcess? Running { get; set; }
 
     /// <summary>The process for which Akka creates an executor or a scheduler.</summary>
     internal static SimulatedProcess Current =>
-        s_current ?? throw new InvalidOperationException("no simulated process runs on this thread");
+        Running ?? throw new InvalidOperationException("no simulated process runs on this thread");
 
     public ActorSystem System { get; }
 
@@ -234,10 +227,10 @@ internal sealed class SimulatedProcess
     /// <summary>Sets the running process of the current thread until it is disposed.</summary>
     private readonly struct Scope : IDisposable
     {
-        private readonly SimulatedProcess? _previous = s_current;
+        private readonly SimulatedProcess? _previous = Running;
 
-        public Scope(SimulatedProcess process) => s_current = process;
+        public Scope(SimulatedProcess process) => Running = process;
 
-        public void Dispose() => s_current = _previous;
+        public void Dispose() => Running = _previous;
     }
 }

@@ -12,14 +12,10 @@ namespace ActorQuorum.TestKit.Searches;
 /// starts each fault, ends it after a random duration, and restarts the <i>programs</i> (simulated application processes) that a fault has
 /// terminated.
 /// </summary>
-internal sealed class FaultInjector
+internal sealed class FaultInjector(SimulatedCluster cluster, SearchOptions options)
 {
     private static readonly TimeSpan s_shortest = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan s_restartDelay = TimeSpan.FromSeconds(1);
-
-    private readonly SimulatedCluster _cluster;
-    private readonly SearchOptions _options;
-    private readonly FaultActions _actions;
 
     /// <summary>
     /// The targets that currently have a fault. Each node, each program and the network between the nodes can have only one fault at a
@@ -27,20 +23,15 @@ internal sealed class FaultInjector
     /// </summary>
     private readonly HashSet<object> _faultedTargets = [];
 
-    public FaultInjector(SimulatedCluster cluster, SearchOptions options)
-    {
-        _cluster = cluster;
-        _options = options;
-        _actions = new(cluster, new(cluster.Seed), After);
-    }
-
     public bool HaveAllFaultsEnded => _faultedTargets.Count == 0;
 
-    private TimeSpan LongestFault => _options.GetLongestFault(RequestTimeout);
+    private FaultActions Actions => field ??= new(cluster, new(cluster.Seed), After);
 
-    private TimeSpan RequestTimeout => _cluster.UserHost.RequestTimeout;
+    private TimeSpan LongestFault => options.GetLongestFault(RequestTimeout);
 
-    private Timeline Timeline => _cluster.Simulation.Timeline;
+    private TimeSpan RequestTimeout => cluster.UserHost.RequestTimeout;
+
+    private Timeline Timeline => cluster.Simulation.Timeline;
 
     /// <summary>
     /// Starts a fault on a program, or on the node that the program uses. Returns false if the target cannot have this fault at the moment.
@@ -50,35 +41,35 @@ internal sealed class FaultInjector
         if (fault.IsExclusive && !HaveAllFaultsEnded) return false;
         var random = new SplitMix64(fault.Seed);
         var duration = ChooseDuration(fault, random);
-        var end = _cluster.Now + duration;
+        var end = cluster.Now + duration;
 
         // Node faults hit the node that the program last used. A third hit a random node instead, unless the fault must isolate the program
         // together with its own node.
-        var node = program.Current.Node ?? program.Link.LastNode ?? _cluster.Leader ?? _cluster.Nodes[0];
+        var node = program.Current.Node ?? program.Link.LastNode ?? cluster.Leader ?? cluster.Nodes[0];
         if (fault.Effect != FaultEffect.DisconnectWithNode && random.Below(3) == 0)
-            node = _cluster.Nodes[(int)random.Below(_cluster.Nodes.Count)];
+            node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
 
         var link = program.Link;
         return fault.Effect switch
         {
-            FaultEffect.CrashNode when node.Program is { } owner => _options.Faults.HasFlag(SearchFaults.ProgramCrashes) && owner.IsRunning
+            FaultEffect.CrashNode when node.Program is { } owner => options.Faults.HasFlag(SearchFaults.ProgramCrashes) && owner.IsRunning
                 && Begin(owner, "loses power", duration, () =>
                 {
-                    _cluster.Crash(node);
+                    cluster.Crash(node);
                     Restart(owner, owner.Current, duration);
                 }),
             FaultEffect.CrashNode => node is { IsRunning: true, IsDurable: true }
-                && Begin(node, "loses power", duration, () => _actions.TakeDown(node, CrashMode.LoseUnsynced, duration)),
-            FaultEffect.PauseNode => node.IsRunning && Begin(node, "is paused", duration, () => _cluster.Pause(node, duration)),
+                && Begin(node, "loses power", duration, () => Actions.TakeDown(node, CrashMode.LoseUnsynced, duration)),
+            FaultEffect.PauseNode => node.IsRunning && Begin(node, "is paused", duration, () => cluster.Pause(node, duration)),
             FaultEffect.DisconnectNode => Partition(
                 node, "is cut off from the other nodes", duration, [node.Name], [.. NodeNames.Except([node.Name])]),
             FaultEffect.DisconnectWithNode => Partition(
                 node, $"and {program} are cut off from all others", duration,
                 [node.Name, program.Name], [.. NodeNames.Concat(ClientNames).Except([node.Name, program.Name])]),
-            FaultEffect.Outage => _cluster.Nodes.Count > 1 && Partition(
+            FaultEffect.Outage => cluster.Nodes.Count > 1 && Partition(
                 node, "and all other nodes are cut off from each other", duration, [.. NodeNames.Select(name => new[] { name })]),
             _ when !program.IsRunning => false,
-            FaultEffect.Pause => Begin(program, "is paused", duration, () => _cluster.Pause(program, duration)),
+            FaultEffect.Pause => Begin(program, "is paused", duration, () => cluster.Pause(program, duration)),
             FaultEffect.Takeover => BeginTakeover(program, random),
             FaultEffect.LateWrite => BeginLateWrite(program, random),
 
@@ -88,7 +79,7 @@ internal sealed class FaultInjector
             FaultEffect.DropResponses or FaultEffect.DropAllResponses when program.Current.Node is { } own => BeginNetworkFault(
                 own, $"in {program} receives nothing from the other nodes", duration, () =>
                 {
-                    foreach (var other in _cluster.Nodes.Where(other => other != own)) _cluster.CutOneWay(other, own);
+                    foreach (var other in cluster.Nodes.Where(other => other != own)) cluster.CutOneWay(other, own);
                     link.DropsResponsesUntil = end;
                 }),
             FaultEffect.Disconnect => Begin(program, "is cut off", duration, () => link.CutUntil = end),
@@ -103,10 +94,10 @@ internal sealed class FaultInjector
     /// <summary>Restarts a program once its process has exited, as a process supervisor would.</summary>
     public void Restart(SimulatedProgram program) => Restart(program, program.Current, s_restartDelay);
 
-    private IEnumerable<string> NodeNames => _cluster.Nodes.Select(node => node.Name);
+    private IEnumerable<string> NodeNames => cluster.Nodes.Select(node => node.Name);
 
     /// <summary>The programs that use the cluster. Those that only send HTTP requests reach both sides of a partition.</summary>
-    private IEnumerable<string> ClientNames => _cluster.Programs
+    private IEnumerable<string> ClientNames => cluster.Programs
         .Where(program => program.Link.LastNode is not null || program.Current.Node is not null)
         .Select(program => program.Name);
 
@@ -114,19 +105,19 @@ internal sealed class FaultInjector
     {
         if (program.Current.Calls.Leases.TakeoverTime is not { } takeover) return false;
         var duration = ChooseTimeUntilSuccessorHasWorked(takeover, random);
-        return Begin(program, "is paused", duration, () => _cluster.Pause(program, duration));
+        return Begin(program, "is paused", duration, () => cluster.Pause(program, duration));
     }
 
     private bool BeginLateWrite(SimulatedProgram program, SplitMix64 random)
     {
         if (program.Current.Calls is not { Leases.Ttl: { } ttl, NextWrite: { } write } || _faultedTargets.Contains(program)) return false;
-        var late = new DelayedWrite(_cluster, program.Name, write);
+        var late = new DelayedWrite(cluster, program.Name, write);
         var duration = ChooseTimeUntilSuccessorHasWorked(ttl, random);
         return Begin(program, $"is killed, and the network delays its {late}", duration, () =>
         {
-            _cluster.Crash(program);
+            cluster.Crash(program);
             Restart(program, program.Current, s_restartDelay);
-            _cluster.Simulation.After(duration, late.Deliver);
+            cluster.Simulation.After(duration, late.Deliver);
         }, occupied: late);
     }
 
@@ -138,7 +129,7 @@ internal sealed class FaultInjector
     {
         var longest = LongestFault;
         var work = random.Below(4) == 0 ? random.Between(TimeSpan.Zero, longest / 8) : random.Between(longest / 4, longest);
-        return _options.LimitFault(takeover + work);
+        return options.LimitFault(takeover + work);
     }
 
     private TimeSpan ChooseDuration(PlannedFault fault, SplitMix64 random)
@@ -164,11 +155,11 @@ internal sealed class FaultInjector
     private void Restart(SimulatedProgram program, UserProcess exitingProcess, TimeSpan delay)
     {
         _faultedTargets.Add(exitingProcess);
-        _cluster.Simulation.After(delay, () =>
+        cluster.Simulation.After(delay, () =>
         {
             _faultedTargets.Remove(exitingProcess);
             if (!exitingProcess.Process.IsStopped) Restart(program, exitingProcess, s_restartDelay);
-            else if (program.Current == exitingProcess) _cluster.Restart(program);
+            else if (program.Current == exitingProcess) cluster.Restart(program);
         });
     }
 
@@ -179,17 +170,17 @@ internal sealed class FaultInjector
         isGraceful &= program.Current.RequestStop is not null;
         return Begin(program, isGraceful ? "is stopped" : "is killed and stays down", duration, () =>
         {
-            if (isGraceful) _cluster.Stop(program);
-            else _cluster.Crash(program);
+            if (isGraceful) cluster.Stop(program);
+            else cluster.Crash(program);
             Restart(program, program.Current, duration);
         });
     }
 
     private bool Partition(SimulatedNode node, string text, TimeSpan duration, params string[][] sides) =>
-        BeginNetworkFault(node, text, duration, () => _cluster.Partition(sides));
+        BeginNetworkFault(node, text, duration, () => cluster.Partition(sides));
 
     private bool BeginNetworkFault(SimulatedNode node, string text, TimeSpan duration, Action begin) =>
-        Begin(node, text, duration, () => _actions.BeginNetworkFault(begin, duration), occupied: this);
+        Begin(node, text, duration, () => Actions.BeginNetworkFault(begin, duration), occupied: this);
 
     /// <summary>
     /// Runs <paramref name="begin"/> and records the fault in the timeline. Returns false if <paramref name="occupied"/>, which defaults to
@@ -200,17 +191,17 @@ internal sealed class FaultInjector
         occupied ??= target;
         if (!_faultedTargets.Add(occupied)) return false;
         var description = FormattableString.Invariant($"{text} for {duration.TotalSeconds:0.###} s");
-        var entry = Timeline.Begin(_cluster.Now, TimelineEntryKind.Fault, $"{target}", description);
+        var entry = Timeline.Begin(cluster.Now, TimelineEntryKind.Fault, $"{target}", description);
         After(duration, () =>
         {
             _faultedTargets.Remove(occupied);
-            Timeline.End(_cluster.Now, entry, "over");
+            Timeline.End(cluster.Now, entry, "over");
         });
         RunMuted(begin);
         return true;
     }
 
-    private void After(TimeSpan delay, Action action) => _cluster.Simulation.After(delay, () => RunMuted(action));
+    private void After(TimeSpan delay, Action action) => cluster.Simulation.After(delay, () => RunMuted(action));
 
     /// <summary>Runs an action without timeline notes, because the fault already has its own entry.</summary>
     private void RunMuted(Action action)

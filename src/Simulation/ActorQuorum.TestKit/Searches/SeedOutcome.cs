@@ -128,7 +128,7 @@ internal sealed record SeedOutcome(
 
     private static SeedFailure? CompareMembers(SimulatedCluster cluster)
     {
-        var running = cluster.Nodes.Where(node => node.IsRunning);
+        var running = cluster.RunningNodes;
         cluster.TryRunUntil(() => running.DistinctBy(SeededTest.GetProgress).Count() <= 1, s_maxCatchUp);
         return SeededTest.FindDisagreement(cluster) is { } disagreement ? new(disagreement, null) : null;
     }

@@ -15,39 +15,21 @@ namespace ActorQuorum.TestKit.Voting;
 /// One machine in a simulated broadcast election, the logless protocol in which nodes find each other by UDP broadcast and elect a master.
 /// It runs the production actors in a simulated process, on a simulated disk and network, and is owned by a <see cref="VotingCluster"/>.
 /// </summary>
-internal sealed class SimulatedVoter
+internal sealed class SimulatedVoter(
+    int number, string name, Simulation simulation, VotingNetwork network, Action<SimulatedVoter> stepped, Action<SimulatedVoter> stopped)
 {
     private const ulong ClusterId = 0xC0457A47;
     private const string DataDirectory = "data";
     private const long UnixTimeAtStartMs = 1_700_000_000_000;
     private const int TurnMessages = 1024;
-    private readonly Simulation _simulation;
-    private readonly VotingNetwork _network;
-    private readonly Action<SimulatedVoter> _stepped;
-    private readonly Action<SimulatedVoter> _stopped;
-    private DriftingClock _clock;
+    private DriftingClock _clock = new(simulation);
     private SimulatedProcess? _process;
     private EpochFile? _epochs;
     private long _startedAt;
 
-    /// <summary>Creates a machine without starting its node.</summary>
-    public SimulatedVoter(
-        int number, string name, Simulation simulation, VotingNetwork network,
-        Action<SimulatedVoter> stepped, Action<SimulatedVoter> stopped)
-    {
-        Number = number;
-        Name = name;
-        _simulation = simulation;
-        _network = network;
-        _stepped = stepped;
-        _stopped = stopped;
-        _clock = new(simulation);
-        Disk = new(simulation.Random.Next());
-    }
+    public int Number => number;
 
-    public int Number { get; }
-
-    public string Name { get; }
+    public string Name => name;
 
     public int Port { get; private set; }
 
@@ -55,7 +37,7 @@ internal sealed class SimulatedVoter
     public VotingMember? Self { get; private set; }
 
     /// <summary>The disk, which survives a crash.</summary>
-    public SimulatedDisk Disk { get; }
+    public SimulatedDisk Disk { get; } = new(simulation.Random.Next());
 
     public DiskLatency DiskLatency { get; set; } = DiskLatency.Fast;
 
@@ -101,27 +83,27 @@ internal sealed class SimulatedVoter
         Port = port;
         Stop = null;
         var host = string.Create(CultureInfo.InvariantCulture, $"10.{Number >> 8}.{Number & 255}.1");
-        var birthMs = UnixTimeAtStartMs + (long)_simulation.Now.TotalMilliseconds;
-        var id = VotingMember.ComputeId(Name, host, port, birthMs, _simulation.Random.Next());
+        var birthMs = UnixTimeAtStartMs + (long)simulation.Now.TotalMilliseconds;
+        var id = VotingMember.ComputeId(Name, host, port, birthMs, simulation.Random.Next());
         var self = Self = new(id, Name, host, port, birthMs);
-        var options = new VotingOptions { Self = self, Seed = _simulation.Random.Next() };
+        var options = new VotingOptions { Self = self, Seed = simulation.Random.Next() };
         if (configure is not null) options = configure(options);
         WaitsInMinority = options.OnMinority == OnMinority.Wait;
         var drift = _clock.DriftPerMillion;
-        _clock = new(_simulation) { DriftPerMillion = drift };
+        _clock = new(simulation) { DriftPerMillion = drift };
         _startedAt = _clock.GetTimestamp();
-        var process = _process = new(_simulation, Number, _clock, () => MaxTurnDelay);
+        var process = _process = new(simulation, Number, _clock, () => MaxTurnDelay);
         _epochs = EpochFile.Open(Disk, DataDirectory, ClusterId);
-        var endpoint = new VotingEndpoint(Number, self, ClusterId, process, _network);
+        var endpoint = new VotingEndpoint(Number, self, ClusterId, process, network);
         var discovery = new PeerDiscovery(endpoint, ClusterId, self, NullLogger.Instance, new(_clock, TimeSpan.FromSeconds(1)));
         var actors = Actors = endpoint.Actors = VotingActors.Start(CreateActorHost(process), new()
         {
             Options = options, Epochs = _epochs, Peers = endpoint.Peers, Discovery = discovery, TurnMessages = TurnMessages,
             Logger = NullLogger.Instance, Stopped = stop => OnStopped(process, stop),
         });
-        _network.Join(endpoint);
+        network.Join(endpoint);
         discovery.Start(actors.OnDiscovered);
-        process.Stepped = () => _stepped(this);
+        process.Stepped = () => stepped(this);
     }
 
     /// <summary>
@@ -162,7 +144,7 @@ internal sealed class SimulatedVoter
         var limitTurn = actorHost.LimitTurn!;
         actorHost.LimitTurn = waiting =>
         {
-            _stepped(this);
+            stepped(this);
             return limitTurn(waiting);
         };
         return actorHost;
@@ -172,8 +154,8 @@ internal sealed class SimulatedVoter
     private void OnStopped(SimulatedProcess process, VotingStop stop)
     {
         Stop = stop;
-        _stopped(this);
-        _simulation.After(TimeSpan.Zero, () =>
+        stopped(this);
+        simulation.After(TimeSpan.Zero, () =>
         {
             if (_process == process && IsRunning) Terminate();
         });
@@ -181,9 +163,9 @@ internal sealed class SimulatedVoter
 
     private void Terminate()
     {
-        _stepped(this);
+        stepped(this);
         _process!.Crash();
-        _network.Leave(Self!.Id);
+        network.Leave(Self!.Id);
         _epochs!.Dispose();
         Actors = null;
     }

@@ -11,21 +11,12 @@ namespace ActorQuorum.Proofs.JournalOperators;
 /// Emulates one incarnation of a persistent actor for <see cref="JournalOperatorRun"/>, by making the same journal and snapshot calls as
 /// the Akka.Persistence plugins. Each event is a serial number, and the state is the list of events so far.
 /// </summary>
-internal sealed class SimulatedActor
+internal sealed class SimulatedActor(PluginProcess program, string id)
 {
-    private readonly PluginProcess _program;
-    private readonly Incarnation _incarnation;
+    private readonly Incarnation _incarnation = new(id);
     private readonly string _writerGuid = $"{Scheduler.NewId()}";
 
-    private SimulatedActor(PluginProcess program, string id)
-    {
-        _program = program;
-        _incarnation = new(id);
-    }
-
     public int[] State { get; private set; } = [];
-
-    private string Id => _incarnation.PersistenceId;
 
     public static async Task<SimulatedActor> RecoverAsync(PluginProcess program, string id)
     {
@@ -52,9 +43,9 @@ internal sealed class SimulatedActor
     /// <summary>Persists, in one atomic write, the events by which <paramref name="next"/> extends the current state.</summary>
     public async Task PersistAsync(int[] next)
     {
-        var write = new RecordWrite(Id, _incarnation.Head, default);
+        var write = new RecordWrite(id, _incarnation.Head, default);
         write.Add([.. next.Index().Skip(State.Length).Select(pair => ToEvent(pair.Index + 1, pair.Item))], sizeBytes: 0);
-        await _incarnation.WriteAsync(_program.Writer, write);
+        await _incarnation.WriteAsync(program.Writer, write);
         State = next;
 
         StoredEvent ToEvent(long sequenceNr, int serial) =>
@@ -66,11 +57,11 @@ internal sealed class SimulatedActor
     public async Task SnapshotAsync(int? keptEvents)
     {
         var manifest = new SnapshotManifest(Scheduler.UtcNow, new(0, "", MemoryMarshal.AsBytes(State.AsSpan()).ToArray()));
-        await new SnapshotSaver(_program.Snapshots).SaveAsync(Id, State.Length, manifest, _incarnation, default);
+        await new SnapshotSaver(program.Snapshots).SaveAsync(id, State.Length, manifest, _incarnation, default);
         if (keptEvents is not { } kept) return;
         var older = SnapshotCriteria.All with { MaxSequenceNr = State.Length - kept - 1 };
         await Task.WhenAll(
-            new SnapshotDeleter(_program.Snapshots, Id, _incarnation).DeleteAsync(older, default),
-            new IdDeleter(_program.Journal, Id, _incarnation).DeleteAsync(State.Length - kept, _ => false, default));
+            new SnapshotDeleter(program.Snapshots, id, _incarnation).DeleteAsync(older, default),
+            new IdDeleter(program.Journal, id, _incarnation).DeleteAsync(State.Length - kept, _ => false, default));
     }
 }

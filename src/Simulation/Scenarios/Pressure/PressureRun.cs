@@ -153,7 +153,7 @@ internal sealed class PressureRun
         Cluster.RunUntilValueFilesAreHealthy(_settleTime.TotalSeconds);
         if (!_diskChecks.CheckWhenIdle(_settleTime)) _context.Report("UpkeepEnds", $"the files of an idle store keep changing");
         Cluster.RunUntilConverged(_settleTime.TotalSeconds);
-        var digests = Cluster.Nodes.Where(node => node.IsRunning).Select(node => $"{node.Digest} at {node.Revision}").Distinct().ToList();
+        var digests = Cluster.RunningNodes.Select(node => $"{node.Digest} at {node.Revision}").Distinct().ToList();
         if (digests.Count > 1) _context.Report("SameState", $"the members have the states {string.Join(", ", digests)}");
     }
 

@@ -22,7 +22,7 @@ internal sealed class ReturnMonitor(SimulatedCluster cluster)
     /// </summary>
     public string? Sample()
     {
-        var views = cluster.Nodes.Where(node => node.IsRunning).Select(node => node.Actors!.View).ToList();
+        var views = cluster.RunningNodes.Select(node => node.Actors!.View).ToList();
         _samples.Enqueue((cluster.Now, views.Max(view => view.State.AppliedIndex)));
         while (cluster.Now - _samples.Peek().Time > s_maxLag) _requiredIndex = _samples.Dequeue().AppliedIndex;
 

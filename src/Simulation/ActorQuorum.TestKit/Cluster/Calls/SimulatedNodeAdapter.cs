@@ -21,25 +21,23 @@ namespace ActorQuorum.TestKit.Cluster.Calls;
 /// <remarks>Administrative operations are not supported.</remarks>
 internal sealed class SimulatedNodeAdapter(SimulatedCluster cluster, SimulatedNode node) : IQuorumNode, IServedNode
 {
-    private readonly ReplicaView _view = node.Actors!.View;
-
     /// <summary>Scans the node's log, so that a starting node does not serve clients with outdated users and permissions.</summary>
     private readonly StartupAuthGuard _auth =
         new(cluster.Servers.HasUsers ? node.LogTerms.Select((_, offset) => node.GetEntry(node.LogBaseIndex + 1 + offset)) : []);
 
-    public ReplicaView View => _view;
+    public ReplicaView View { get; } = node.Actors!.View;
 
-    public NodeStatus Status => _view.Status;
+    public NodeStatus Status => View.Status;
 
     public Task Completion { get; } = node.Process!.Lifetime.Completion;
 
-    public AuthState Auth => _auth.GetState(_view.State);
+    public AuthState Auth => _auth.GetState(View.State);
 
-    public bool IsReplayingAuth => _auth.IsReplaying(_view.State);
+    public bool IsReplayingAuth => _auth.IsReplaying(View.State);
 
-    public bool HasCaughtUp => _view.CatchUp.IsComplete;
+    public bool HasCaughtUp => View.CatchUp.IsComplete;
 
-    public string? Starting => _view.Starting;
+    public string? Starting => View.Starting;
 
     public WatchHub Watches { get; } = node.Watches;
 
@@ -51,7 +49,7 @@ internal sealed class SimulatedNodeAdapter(SimulatedCluster cluster, SimulatedNo
 
     public string ClusterName => "simulated";
 
-    public int KeyCount => _view.State.View.Keys.Live;
+    public int KeyCount => View.State.View.Keys.Live;
 
     /// <summary>
     /// Proposes a write. The write is still linearizable: <c>Serializable</c> only disables the simulator's check that the response has a

@@ -8,12 +8,9 @@ namespace ActorQuorum.TestKit.Cluster.Recording;
 /// Records the events of a simulated cluster, without affecting the run, for the web page that replays the run as an animation. Events
 /// carry absolute values rather than deltas, so it is safe to apply an event to a state that already reflects it.
 /// </summary>
-internal sealed class RunRecorder
+internal sealed class RunRecorder(SimulatedCluster cluster, RecordingWindow window, CancellationToken cancellationToken)
 {
     private const int MaxMarkers = 5000;
-    private readonly SimulatedCluster _cluster;
-    private readonly CancellationToken _cancellationToken;
-    private readonly RecordingBuffer _slices;
     private readonly List<object> _markers = [];
     private readonly Dictionary<MemberId, string> _names = [];
     private readonly Dictionary<string, (long Term, MemberId Vote, long Commit)> _lastRecorded = [];
@@ -22,24 +19,19 @@ internal sealed class RunRecorder
     private Exception? _lastFailure;
     private long _lastMessageId;
 
-    public RunRecorder(SimulatedCluster cluster, RecordingWindow window, CancellationToken cancellationToken)
-    {
-        _cluster = cluster;
-        _cancellationToken = cancellationToken;
-        _slices = new(window, CaptureState);
-    }
+    private RecordingBuffer Slices => field ??= new(window, CaptureState);
 
-    private long Now => ToMicroseconds(_cluster.Now);
+    private long Now => ToMicroseconds(cluster.Now);
 
     public RunRecording End(GuaranteeViolationException? violation) =>
-        new(_cluster.Now, violation, RecordedJson.Serialize(_markers), _slices.Choose(violation is not null));
+        new(cluster.Now, violation, RecordedJson.Serialize(_markers), Slices.Choose(violation is not null));
 
     /// <summary>Adds a line of narration to the replay.</summary>
     public void Narrate(string text) => Add(new { at = Now, @is = "say", text });
 
     public void Stepped(SimulatedNode node)
     {
-        _cancellationToken.ThrowIfCancellationRequested();
+        cancellationToken.ThrowIfCancellationRequested();
         if (node.Failure is not { } failure || failure == _lastFailure) return;
         _lastFailure = failure;
         Add(new { at = Now, @is = "fail", node = node.Name, text = failure.Message });
@@ -81,8 +73,8 @@ internal sealed class RunRecorder
 
     public void Paused(SimulatedNode node, TimeSpan duration)
     {
-        _pausedUntil[node.Name] = _cluster.Now + duration;
-        Add(new { at = Now, @is = "pause", node = node.Name, until = ToMicroseconds(_cluster.Now + duration) });
+        _pausedUntil[node.Name] = cluster.Now + duration;
+        Add(new { at = Now, @is = "pause", node = node.Name, until = ToMicroseconds(cluster.Now + duration) });
         AddMarker("pause", node.Name);
     }
 
@@ -115,7 +107,7 @@ internal sealed class RunRecorder
     /// <summary>Records a sent message and returns its id. <paramref name="delay"/> is null if the network drops the message.</summary>
     public long Sent(MemberId from, MemberId to, PeerMessage message, TimeSpan? delay)
     {
-        var due = delay is { } latency ? ToMicroseconds(_cluster.Now + latency) : (long?)null;
+        var due = delay is { } latency ? ToMicroseconds(cluster.Now + latency) : (long?)null;
         Add(new
         {
             at = Now, @is = "send", id = ++_lastMessageId, from = GetName(from), to = GetName(to), due, message = RecordedMessage.Of(
@@ -154,7 +146,7 @@ internal sealed class RunRecorder
     }
 
     private void Add<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(T recordedEvent)
-        where T : class => _slices.GetSlice(_cluster.Now)?.Add(recordedEvent);
+        where T : class => Slices.GetSlice(cluster.Now)?.Add(recordedEvent);
 
     /// <summary>Records a key event as a marker. Markers cover the whole run, including the time outside the recording window.</summary>
     private void AddMarker(string what, string? node)
@@ -165,9 +157,9 @@ internal sealed class RunRecorder
     private object CaptureState() => RecordedJson.PreserveProperties(new
     {
         // A node without an incarnation (data directory ID) has never started.
-        nodes = _cluster.Nodes.Where(node => node.Incarnation != 0).Select(node => RecordedNode.Of(node, GetName) with
+        nodes = cluster.Nodes.Where(node => node.Incarnation != 0).Select(node => RecordedNode.Of(node, GetName) with
         {
-            PausedUntil = _pausedUntil.TryGetValue(node.Name, out var until) && until > _cluster.Now ? ToMicroseconds(until) : null,
+            PausedUntil = _pausedUntil.TryGetValue(node.Name, out var until) && until > cluster.Now ? ToMicroseconds(until) : null,
         }),
         cuts = _cuts,
     });
@@ -176,7 +168,7 @@ internal sealed class RunRecorder
     {
         if (id.IsNone) return null;
         if (_names.TryGetValue(id, out var name)) return name;
-        foreach (var node in _cluster.Nodes) _names[node.Id] = node.Name;
+        foreach (var node in cluster.Nodes) _names[node.Id] = node.Name;
         return _names.GetValueOrDefault(id) ?? id.ToString();
     }
 

@@ -71,7 +71,7 @@ internal static class SeededTest
     {
         try
         {
-            return cluster.Nodes.Where(node => node.IsRunning).GroupBy(GetProgress)
+            return cluster.RunningNodes.GroupBy(GetProgress)
                 .Where(group => group.DistinctBy(node => node.Digest).Count() > 1)
                 .Select(group => $"the members {string.Join(", ", group)} disagree about the keys at revision {group.Key.Revision}")
                 .FirstOrDefault();
@@ -87,7 +87,7 @@ internal static class SeededTest
     {
         try
         {
-            return cluster.Nodes.Where(node => node.IsRunning).MaxBy(node => node.Revision) is { } node
+            return cluster.RunningNodes.MaxBy(node => node.Revision) is { } node
                 ? RemainingKeys.Describe(node.View)
                 : "the keys cannot be read, because no node is running";
         }

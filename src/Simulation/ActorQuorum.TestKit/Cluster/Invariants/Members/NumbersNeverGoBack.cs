@@ -14,7 +14,7 @@ internal sealed class NumbersNeverGoBack(SimulatedCluster old) : ClusterInvarian
         // A node serves clients only after it has applied an entry of its own term.
         var core = node.Core;
         if (core.Role != Role.Leader || core.AppliedIndex < core.Log.BaseIndex || core.Log.TermAt(core.AppliedIndex) != core.Term) return;
-        foreach (var member in old.Nodes.Where(member => member.IsRunning))
+        foreach (var member in old.RunningNodes)
         {
             Require(
                 node.Revision > member.Revision && core.Term > member.Term,
