@@ -53,14 +53,14 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
         if (Serialize(message, description) is not { } serialized) return;
         if (target.Process is not { IsStopped: false } process || Links.IsCut(source, target.Name) || Links.Chance(Links.LostPerThousand))
         {
-            simulation.Trace.Add(simulation.Now, TraceKind.Fault, $"lost {description}");
+            simulation.Trace.Add(TraceKind.Fault, $"lost {description}");
             return;
         }
 
         process.After(Links.RandomDelay(source, target.Name), () =>
         {
             var isCut = Links.IsCut(source, target.Name);
-            simulation.Trace.Add(simulation.Now, isCut ? TraceKind.Fault : TraceKind.Delivery, isCut ? $"lost {description}" : description);
+            simulation.Trace.Add(isCut ? TraceKind.Fault : TraceKind.Delivery, isCut ? $"lost {description}" : description);
             if (!isCut && Deserialize(serialized, description) is { } deserialized) Deliver(target, to, deserialized, sender);
         });
     }

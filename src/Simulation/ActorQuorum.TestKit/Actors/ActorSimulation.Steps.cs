@@ -14,7 +14,7 @@ public sealed partial class ActorSimulation
     private Mailbox? _currentMailbox;
     private volatile string? _error;
 
-    internal void TraceFault(string fault) => Core.Trace.Add(Now, TraceKind.Fault, fault);
+    internal void TraceFault(string fault) => Core.Trace.Add(TraceKind.Fault, fault);
 
     internal void ForgetMailboxesOf(string system) =>
         _suspendedMailboxes.RemoveAll(mailbox => AkkaInternals.FindPath(mailbox)?.Address.System == system);
@@ -36,7 +36,7 @@ public sealed partial class ActorSimulation
         if (AkkaInternals.FindPath(work)?.ToString() is not { } path || path.Contains("/system/")) return;
         Core.Trace.Mix((ulong)Now.Ticks);
         foreach (var letter in path) Core.Trace.Mix(letter);
-        if (Trace is not null) Core.Trace.AddUnhashed(Now, $"{nameof(TraceKind.Turn)} {path}");
+        if (Trace is not null) Core.Trace.AddUnhashed($"{nameof(TraceKind.Turn)} {path}");
     }
 
     internal void AfterStep(SimulatedProcess process)

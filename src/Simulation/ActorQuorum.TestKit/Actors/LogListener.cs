@@ -18,7 +18,7 @@ internal sealed class LogListener(Simulation simulation, ActorSystem system, Act
     {
         if (message is not LogEvent log || SimulatedProcess.Running is null) return;
         var cause = log.Cause is null ? "" : $" ({log.Cause.GetType().Name}: {log.Cause.Message})";
-        simulation.Trace.AddUnhashed(simulation.Now, $"{log.LogLevel()} {log.LogSource}: {log.Message}{cause}");
+        simulation.Trace.AddUnhashed($"{log.LogLevel()} {log.LogSource}: {log.Message}{cause}");
         forward?.Invoke(log);
     }
 }

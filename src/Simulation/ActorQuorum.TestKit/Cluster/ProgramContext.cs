@@ -76,7 +76,7 @@ public sealed class ProgramContext
     {
         var host = Process.Host;
         if (!host.Thread.CheckCurrent()) return;
-        host.Cluster.Simulation.Trace.AddUnhashed(host.Cluster.Now, $"{Name}: {text}");
+        host.Cluster.Simulation.Trace.AddUnhashed($"{Name}: {text}");
         host.Log(Name, new Info(Name, typeof(SimulatedProgram), text));
     }
 }

@@ -8,7 +8,6 @@ using ActorQuorum.TestKit.Cluster.Recording;
 using ActorQuorum.TestKit.Events;
 using ActorQuorum.TestKit.Invariants;
 using ActorQuorum.TestKit.Processes;
-using ActorQuorum.TestKit.Timelines;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -195,8 +194,8 @@ public sealed partial class SimulatedCluster
         // A fault can resume a program before the next step, so the calling thread must already count as the simulation's thread.
         Simulation.ThreadId = Environment.CurrentManagedThreadId;
         var text = FormattableString.Invariant(what);
-        Simulation.Trace.Add(Now, TraceKind.Fault, text);
-        Simulation.Timeline.Note(Now, TimelineEntryKind.Note, "test", text);
+        Simulation.Trace.Add(TraceKind.Fault, text);
+        Simulation.Timeline.Note(Now, "test", text);
     }
 
     /// <summary>Creates a member with placeholder peer and client addresses.</summary>

@@ -1,6 +1,5 @@
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Processes;
-using ActorQuorum.TestKit.Timelines;
 using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Events;
@@ -19,8 +18,8 @@ internal sealed class Subscriptions(Simulation simulation)
 
     public void OnRoleChanged(RoleChange change)
     {
-        simulation.Trace.AddUnhashed(simulation.Now, $"Role {change.Node} {change.From} → {change.To} term {change.Term}");
-        simulation.Timeline.Note(simulation.Now, TimelineEntryKind.Note, change.Node, $"{change.From} → {change.To} in term {change.Term}");
+        simulation.Trace.AddUnhashed($"Role {change.Node} {change.From} → {change.To} term {change.Term}");
+        simulation.Timeline.Note(simulation.Now, change.Node, $"{change.From} → {change.To} in term {change.Term}");
         Publish(change);
     }
 

@@ -154,7 +154,7 @@ internal sealed class SimulatedProcess
         action();
     }
 
-    public void Trace(TraceKind kind, long detail = 0) => _simulation.Trace.Add(_simulation.Now, kind, _nodeNumber, detail);
+    public void Trace(TraceKind kind, long detail = 0) => _simulation.Trace.Add(kind, _nodeNumber, detail);
 
     public void After(TimeSpan delay, Action action)
     {

@@ -22,7 +22,7 @@ internal sealed class Simulation(ulong seed)
     /// <summary>The virtual time since the start.</summary>
     public TimeSpan Now { get; private set; }
 
-    public SimulationTrace Trace { get; } = new();
+    public SimulationTrace Trace => field ??= new(this);
 
     public bool HasReadyActors => _ready.Count > 0;
 

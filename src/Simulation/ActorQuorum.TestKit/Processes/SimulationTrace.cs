@@ -30,7 +30,7 @@ internal enum TraceKind
 /// The trace of all events of a simulation, in order. Events are always hashed (FNV-1a), so that tests can cheaply verify that two runs
 /// were identical. If a writer is set, they are also written as text, one line per event.
 /// </summary>
-internal sealed class SimulationTrace
+internal sealed class SimulationTrace(Simulation simulation)
 {
     private const ulong Prime = 0x100000001B3;
     private const int LatestLines = 40;
@@ -46,16 +46,16 @@ internal sealed class SimulationTrace
     /// </summary>
     public IReadOnlyCollection<string> Latest => _latest;
 
-    public void Add(TimeSpan now, TraceKind kind, long a, long b = 0, long c = 0, long d = 0, long e = 0)
+    public void Add(TraceKind kind, long a, long b = 0, long c = 0, long d = 0, long e = 0)
     {
-        Mix((ulong)now.Ticks);
+        Mix((ulong)simulation.Now.Ticks);
         Mix((ulong)kind);
         Mix((ulong)a);
         Mix((ulong)b);
         Mix((ulong)c);
         Mix((ulong)d);
         Mix((ulong)e);
-        if (Writer is not null) AddUnhashed(now, Describe());
+        if (Writer is not null) AddUnhashed(Describe());
 
         string Describe() => kind switch
         {
@@ -68,18 +68,18 @@ internal sealed class SimulationTrace
         };
     }
 
-    public void Add(TimeSpan now, TraceKind kind, string text)
+    public void Add(TraceKind kind, string text)
     {
-        Mix((ulong)now.Ticks);
+        Mix((ulong)simulation.Now.Ticks);
         Mix((ulong)kind);
         foreach (var c in text) Mix(c);
-        AddUnhashed(now, $"{kind} {text}");
+        AddUnhashed($"{kind} {text}");
     }
 
     /// <summary>Adds a line that does not change the hash.</summary>
-    public void AddUnhashed(TimeSpan now, string text)
+    public void AddUnhashed(string text)
     {
-        var line = string.Create(CultureInfo.InvariantCulture, $"{now.TotalMilliseconds,12:F3} ms  {text}");
+        var line = string.Create(CultureInfo.InvariantCulture, $"{simulation.Now.TotalMilliseconds,12:F3} ms  {text}");
         Writer?.WriteLine(line);
         _latest.Enqueue(line);
         if (_latest.Count > LatestLines) _latest.Dequeue();

@@ -33,7 +33,7 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
 
     public void Begin(LockTenure holder)
     {
-        simulation.Trace.Add(simulation.Now, TraceKind.Client, $"{holder} holds {holder.Name}");
+        simulation.Trace.Add(TraceKind.Client, $"{holder} holds {holder.Name}");
         var history = GetHistory(holder.Name);
         history.Holders.RemoveAll(other => other.Program.Process.IsStopped);
         history.Holders.Add(holder);
@@ -73,7 +73,7 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
 
     public void End(LockTenure holder, bool isLost)
     {
-        simulation.Trace.Add(simulation.Now, TraceKind.Client, $"{holder} {(isLost ? "has lost" : "releases")} {holder.Name}");
+        simulation.Trace.Add(TraceKind.Client, $"{holder} {(isLost ? "has lost" : "releases")} {holder.Name}");
         var history = GetHistory(holder.Name);
         history.Holders.Remove(holder);
         if (isLost) history.Counts.Lost++;

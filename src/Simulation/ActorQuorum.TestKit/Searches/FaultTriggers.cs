@@ -60,18 +60,14 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         return cluster.Programs.Skip(first).Concat(cluster.Programs.Take(first)).Any(program => TryBegin(fault, program, site: null));
     }
 
-    public void OnCalling(string program, CallSite site) => OnCall(program, site, hasSucceeded: false);
-
-    public void OnSucceeded(string program, CallSite site) => OnCall(program, site, hasSucceeded: true);
-
-    public void OnFailed(string program, QuorumError error)
+    public void OnFailed(QuorumError error)
     {
         if (!IsRecording) return;
         if (error == QuorumError.OutcomeUnknown) Coverage.UnknownOutcomes++;
         if (error is QuorumError.TimedOut or QuorumError.NoLeader or QuorumError.LeaderUnreachable) Coverage.Timeouts++;
     }
 
-    public void OnLockLost(string program)
+    public void OnLockLost()
     {
         if (IsRecording) Coverage.LostLocks++;
     }
@@ -91,7 +87,7 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
 
     private SimulatedProgram? Find(string name) => cluster.Programs.FirstOrDefault(program => program.Name == name);
 
-    private void OnCall(string name, CallSite site, bool hasSucceeded)
+    public void OnCall(string name, CallSite site, bool hasSucceeded)
     {
         if (Find(name) is not { } program) return;
         HasSeenCalls = true;

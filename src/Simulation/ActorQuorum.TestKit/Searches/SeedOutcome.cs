@@ -115,7 +115,7 @@ internal sealed record SeedOutcome(
 
         var timeline = cluster.Simulation.Timeline;
         timeline.IsMuted = false;
-        timeline.Note(cluster.Now, TimelineEntryKind.Note, "test", "ends");
+        timeline.Note(cluster.Now, "test", "ends");
         var outcome = new SeedOutcome(seed, [.. cluster.Names], timeline, faults.Coverage, host.Exceptions)
         {
             Failure = failure, SharedMutex = search.Statics.SharedMutex,

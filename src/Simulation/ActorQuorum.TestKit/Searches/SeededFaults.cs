@@ -1,5 +1,4 @@
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Searches;
 
@@ -49,7 +48,7 @@ public sealed class SeededFaults
         var wasIdle = !_triggers.HasSeenCalls;
         var seconds = (_options.LimitFault(TimeSpan.MaxValue) + _options.Timeout).TotalSeconds;
         _cluster.RunUntil(() => _injector.HaveAllFaultsEnded, "each stopped program has ended, and started again", seconds);
-        _cluster.Simulation.Timeline.Note(_cluster.Now, TimelineEntryKind.Note, "test", "the faults are over");
+        _cluster.Simulation.Timeline.Note(_cluster.Now, "test", "the faults are over");
         _cluster.RunUntil(
             until ?? (() => _injector.HaveAllFaultsEnded && _cluster.Programs.All(program => program.IsCompleted || !program.IsRunning)),
             until is null

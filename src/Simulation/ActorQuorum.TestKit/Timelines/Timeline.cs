@@ -71,9 +71,9 @@ internal sealed class Timeline
         entry.Result = result is null ? null : Shorten(result);
     }
 
-    public void Note(TimeSpan now, TimelineEntryKind kind, string lane, string text)
+    public void Note(TimeSpan now, string lane, string text)
     {
-        if (!IsMuted) End(now, Begin(now, kind, lane, text), result: null);
+        if (!IsMuted) End(now, Begin(now, TimelineEntryKind.Note, lane, text), result: null);
     }
 
     private static string Shorten(string text) =>

@@ -125,7 +125,7 @@ internal sealed class VotingCluster
             default: Coverage.NamesRefused++; break;
         }
 
-        Simulation.Trace.Add(Now, TraceKind.Fault, $"{voter.Number} {voter.Name} stops: {voter.Stop.Reason}");
+        Simulation.Trace.Add(TraceKind.Fault, $"{voter.Number} {voter.Name} stops: {voter.Stop.Reason}");
     }
 
     public string Describe() => string.Join('\n', _voters);

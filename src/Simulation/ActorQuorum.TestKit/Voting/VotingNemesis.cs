@@ -191,7 +191,7 @@ internal sealed class VotingNemesis
         After(s_baseInterval, RestartStopped);
     }
 
-    private void TraceFault(string text) => _cluster.Simulation.Trace.Add(_cluster.Now, TraceKind.Fault, text);
+    private void TraceFault(string text) => _cluster.Simulation.Trace.Add(TraceKind.Fault, text);
 
     private void After(TimeSpan delay, Action action) => _cluster.Simulation.After(delay, () =>
     {

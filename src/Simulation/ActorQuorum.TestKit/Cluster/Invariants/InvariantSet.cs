@@ -111,7 +111,7 @@ internal sealed class InvariantSet
         if (now == before) return;
         process.LastView = now;
         _simulation.Trace.Add(
-            _simulation.Now, TraceKind.State, node.Number, now.Term, (long)now.Role, now.LastIndex, now.CommitIndex);
+            TraceKind.State, node.Number, now.Term, (long)now.Role, now.LastIndex, now.CommitIndex);
         Coverage.Changed(before, now);
         foreach (var invariant in _all) invariant.Changed(node, before);
     }

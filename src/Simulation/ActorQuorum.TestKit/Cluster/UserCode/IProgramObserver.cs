@@ -14,15 +14,15 @@ internal interface IProgramObserver
     /// </summary>
     bool IsAfterFaults { get; }
 
-    /// <summary>Called before the request is sent. If this kills or pauses the program, the request is dropped or delayed.</summary>
-    void OnCalling(string program, CallSite site);
+    /// <summary>
+    /// Called before a request is sent, so that killing or pausing the program drops or delays the request. Called again with
+    /// <paramref name="hasSucceeded"/> when the call has succeeded or a watch has received changes, before the program sees the result.
+    /// </summary>
+    void OnCall(string name, CallSite site, bool hasSucceeded);
 
-    /// <summary>Called when a call has succeeded or a watch has received changes, before the program sees the result.</summary>
-    void OnSucceeded(string program, CallSite site);
+    void OnFailed(QuorumError error);
 
-    void OnFailed(string program, QuorumError error);
-
-    void OnLockLost(string program);
+    void OnLockLost();
 
     /// <summary>Called with the type and source line of an exception that the application caught and logged.</summary>
     void OnLoggedError(string description);

@@ -32,7 +32,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
 
     private Simulation Simulation => process.Host.Cluster.Simulation;
 
-    public void Note(string text) => Simulation.Timeline.Note(Simulation.Now, TimelineEntryKind.Note, process.Name, text);
+    public void Note(string text) => Simulation.Timeline.Note(Simulation.Now, process.Name, text);
 
     /// <summary>
     /// Sends a read or write with <paramref name="send"/> and records it. Lease keep-alives, lease queries and requests for a lock's own
@@ -204,7 +204,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     {
         if (!_held.ContainsKey(held)) return;
         End(held, "lost");
-        process.Host.Observer?.OnLockLost(process.Name);
+        process.Host.Observer?.OnLockLost();
     }
 
     /// <summary>Reports an upcoming call to the fault search and returns the call's site, or null if no fault can target it.</summary>
@@ -220,14 +220,14 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
         // because they can last into the test's next period of faults.
         if (observer.IsAfterFaults && kind is not (CallKind.Watch or CallKind.Lock)) return null;
         var site = observer.Sites.Find(kind, operation, FirstWord().Match(key).Value, text);
-        if (site is not null) observer.OnCalling(process.Name, site);
+        if (site is not null) observer.OnCall(process.Name, site, hasSucceeded: false);
         return site;
     }
 
     private void ReportEnd(CallSite? site, Task call)
     {
         if (site is null || process.Process.IsStopped) return;
-        if (call.IsCompletedSuccessfully) process.Host.Observer!.OnSucceeded(process.Name, site);
-        else if (call.Exception?.InnerException is QuorumException failure) process.Host.Observer!.OnFailed(process.Name, failure.Error);
+        if (call.IsCompletedSuccessfully) process.Host.Observer!.OnCall(process.Name, site, hasSucceeded: true);
+        else if (call.Exception?.InnerException is QuorumException failure) process.Host.Observer!.OnFailed(failure.Error);
     }
 }

@@ -7,7 +7,6 @@ using ActorQuorum.TestKit.Cluster.Scripts;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Runtime;
 using ActorQuorum.TestKit.Statics;
-using ActorQuorum.TestKit.Timelines;
 using Akka.Event;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
@@ -185,7 +184,7 @@ internal sealed class UserHost : ProgramHost
     {
         if (!Thread.CheckCurrent()) return;
         var cause = line.Cause is { } error ? $" ({error.GetType().Name}: {error.Message})" : "";
-        Cluster.Simulation.Timeline.Note(Cluster.Now, TimelineEntryKind.Note, program, $"{line.Message}{cause}");
+        Cluster.Simulation.Timeline.Note(Cluster.Now, program, $"{line.Message}{cause}");
         Cluster.Log.Publish(line);
     }
 
