@@ -39,10 +39,9 @@ internal sealed class CoalescedRead(QuorumStore store, KeyInterval keys)
             {
                 callers.SetResult(await store.RangeAsync(StoreReader.Request(keys, 0), CancellationToken.None).AnyContext());
             }
-#pragma warning disable CA1031 // The callers get the exception.
             catch (Exception failure)
-#pragma warning restore CA1031
             {
+                // The callers get the exception.
                 callers.SetException(failure);
 
                 // Observe the exception, because all callers may have been cancelled.

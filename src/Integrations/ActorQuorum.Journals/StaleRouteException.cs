@@ -7,9 +7,7 @@ namespace ActorQuorum.Journals;
 /// highest sequence number from its previous cluster. The request had no effect, and the journal retries it, so the exception never reaches
 /// the application.
 /// </summary>
-#pragma warning disable CA1032, CA1064 // Only the code of the journal catches it.
 internal sealed class StaleRouteException(AppendResult? result = null) : Exception("The map of the journal has changed.")
-#pragma warning restore CA1032, CA1064
 {
     /// <summary>The cluster's result for the rejected append, or null if the router already has the newer map.</summary>
     public AppendResult? Result => result;

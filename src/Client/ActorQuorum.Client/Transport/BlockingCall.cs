@@ -50,10 +50,9 @@ internal static class BlockingCall
             stream.Write(EncodeCall(dialer.Url, call));
             return ReadMessage(stream);
         }
-#pragma warning disable CA1031 // No failure of the network or of TLS may end the process from a background thread.
         catch (Exception)
-#pragma warning restore CA1031
         {
+            // No failure of the network or of TLS may end the process from a background thread.
             return null;
         }
     }

@@ -77,10 +77,9 @@ internal sealed class ClusterFormation : IExtension
         {
             // The shutdown releases the key.
         }
-#pragma warning disable CA1031 // Without this loop, the process would wait forever or run unchecked.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // Without this loop, the process would wait forever or run unchecked.
             System.Log.Error(error, "Shutting down, because ActorQuorum's cluster formation failed");
             _ = CoordinatedShutdown.Get(System).Run(CoordinatedShutdown.ClusterJoinUnsuccessfulReason.Instance);
         }

@@ -56,10 +56,9 @@ internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, s
                 await RunBehindGateAsync(role, leadershipToken).AnyContext();
                 if (leadershipToken.IsCancellationRequested) return;
             }
-#pragma warning disable CA1031 // A failing singleton must not stop the program.
             catch (Exception error) when (error is not OperationCanceledException || !leadershipToken.IsCancellationRequested)
-#pragma warning restore CA1031
             {
+                // A failing singleton must not stop the program.
                 _log.Error(error, "The singleton {0} could not start. Next attempt in {1} s", name, s_restartPause.TotalSeconds);
             }
 

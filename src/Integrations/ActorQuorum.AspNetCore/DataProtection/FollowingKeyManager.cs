@@ -71,10 +71,9 @@ internal sealed class FollowingKeyManager(IKeyManager inner, ILogger<FollowingKe
                 log.LogWarning("Cannot decrypt the key {KeyId} of another replica. Give all replicas the same certificates", key.KeyId);
             return false;
         }
-#pragma warning disable CA1031 // Data protection decides what the failure of a key vault means.
         catch (Exception)
-#pragma warning restore CA1031
         {
+            // Data protection decides what the failure of a key vault means.
             return true;
         }
     }

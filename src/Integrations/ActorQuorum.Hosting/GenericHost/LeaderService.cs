@@ -125,10 +125,9 @@ internal sealed class LeaderService<T> : BackgroundService, ILeaderService
             await work.ConfigureAwait(false);
             return null;
         }
-#pragma warning disable CA1031 // An exception in the service must not stop the application.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // An exception in the service must not stop the application.
             return error;
         }
     }

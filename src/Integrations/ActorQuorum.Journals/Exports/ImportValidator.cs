@@ -5,9 +5,7 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Exports;
 
 /// <summary>Thrown when a line of an import file fails validation, before anything has been imported.</summary>
-#pragma warning disable CA1032, CA1064 // Only the command catches it.
 internal sealed class InvalidLineException(ExportItem item, string problem) : Exception(problem)
-#pragma warning restore CA1032, CA1064
 {
     public ExportItem Item => item;
 }

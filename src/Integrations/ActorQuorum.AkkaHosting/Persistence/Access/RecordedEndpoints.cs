@@ -45,10 +45,9 @@ internal static class RecordedEndpoints
                 var result = Call(endpoints);
                 return HasCredentials(result) && result.Endpoints.Any(each => each.Contains(DecoyHost, StringComparison.OrdinalIgnoreCase));
             }
-#pragma warning disable CA1031 // A callback can reject unknown endpoints with any exception.
             catch (Exception)
-#pragma warning restore CA1031
             {
+                // A callback can reject unknown endpoints with any exception.
                 return false;
             }
         }

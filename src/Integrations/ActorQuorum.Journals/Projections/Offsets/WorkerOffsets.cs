@@ -139,6 +139,4 @@ internal sealed class WorkerOffsets : IWorkerOffsets
 }
 
 /// <summary>Makes a worker restart from the stored offsets without reporting an error.</summary>
-#pragma warning disable CA1032, CA1064 // Only the worker catches it.
 internal sealed class WorkerReplacedException() : Exception("Another worker has taken over some of the slices, or all must stop.");
-#pragma warning restore CA1032, CA1064

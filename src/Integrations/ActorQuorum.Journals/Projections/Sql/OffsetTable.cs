@@ -79,9 +79,7 @@ internal sealed class OffsetTable(ProjectionSettings projection)
     {
         var command = connection.CreateCommand();
         command.Transaction = transaction;
-#pragma warning disable CA2100 // See the remarks of this class.
-        command.CommandText = statement;
-#pragma warning restore CA2100
+        command.CommandText = statement; // The remarks of this class explain why this is safe from SQL injection.
         return command;
     }
 

@@ -75,10 +75,9 @@ internal sealed class ProjectionWorker(ProjectionSettings projection, string off
                 await Runner.Running.ResolveMarkersAsync(isDropping: true, abort).AnyContext();
                 await WorkAsync(stop, abort).AnyContext();
             }
-#pragma warning disable CA1031 // The handler can throw anything.
             catch (Exception e)
-#pragma warning restore CA1031
             {
+                // The handler can throw anything.
                 if (stop.IsCancellationRequested) break;
                 StartLag();
                 if (e is not WorkerReplacedException) Report(e);
