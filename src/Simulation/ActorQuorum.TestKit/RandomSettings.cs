@@ -63,10 +63,10 @@ internal static class RandomSettings
     public static Func<NodeOptions, NodeOptions> ChooseLimits(ulong seed)
     {
         var random = new SplitMix64(seed ^ 0x51A1_1E57);
-        var segmentSizeBytes = MinSegmentBytes << (int)random.Below(SegmentDoublings);
-        if (new SplitMix64(seed ^ 0x7157_5E65).Below(SeedsPerTinySegments) == 0) segmentSizeBytes = TinySegmentBytes;
-        var rateBytes = MinCatchUpRateBytes << (int)new SplitMix64(seed ^ 0xCA7C_0ADB).Below(CatchUpRateDoublings);
-        var sessionTime = TimeSpan.FromSeconds(new SplitMix64(seed ^ 0x5E55_1075).Below(2) == 0 ? ShortSessionSeconds : 600);
+        var segmentSizeBytes = MinSegmentBytes * random.PickPowerOfTwo(SegmentDoublings);
+        if (new SplitMix64(seed ^ 0x7157_5E65).OneIn(SeedsPerTinySegments)) segmentSizeBytes = TinySegmentBytes;
+        var rateBytes = MinCatchUpRateBytes * new SplitMix64(seed ^ 0xCA7C_0ADB).PickPowerOfTwo(CatchUpRateDoublings);
+        var sessionTime = TimeSpan.FromSeconds(new SplitMix64(seed ^ 0x5E55_1075).OneIn(2) ? ShortSessionSeconds : 600);
         NodeOptions WithSegments(NodeOptions node) => node with
         {
             Log = node.Log with { SegmentSizeBytes = segmentSizeBytes },
@@ -75,7 +75,7 @@ internal static class RandomSettings
                 CatchUpRateBytes = rateBytes, WriteSessionTime = sessionTime, IdempotencyKeyTime = 2 * sessionTime,
             },
         };
-        if (random.Below(2) == 0) return WithSegments;
+        if (random.OneIn(2)) return WithSegments;
         var sizeBytes = 1 + (int)random.Below(MaxSmallBytes);
         var window = 1 + (int)random.Below(MaxSmallWindow);
         var applyWindow = 1 + (int)random.Below(MaxSmallWindow);
@@ -94,12 +94,12 @@ internal static class RandomSettings
         var random = new SplitMix64(seed ^ 0x5A4B_5407);
         return new()
         {
-            Entries = MinEntries << (int)random.Below(EntriesDoublings),
-            SizeBytes = MinSegmentBytes << (int)random.Below(SegmentDoublings),
+            Entries = MinEntries * random.PickPowerOfTwo(EntriesDoublings),
+            SizeBytes = MinSegmentBytes * random.PickPowerOfTwo(SegmentDoublings),
             TrailingEntries = (int)random.Below(MaxTrailing),
-            RateBytes = MinSegmentBytes << (int)random.Below(RateDoublings),
-            ChunkSizeBytes = MinChunkBytes << (int)random.Below(ChunkDoublings),
-            HeldEntries = SmallBatch << (int)random.Below(HeldDoublings),
+            RateBytes = MinSegmentBytes * random.PickPowerOfTwo(RateDoublings),
+            ChunkSizeBytes = MinChunkBytes * random.PickPowerOfTwo(ChunkDoublings),
+            HeldEntries = SmallBatch * random.PickPowerOfTwo(HeldDoublings),
         };
     }
 
@@ -108,7 +108,7 @@ internal static class RandomSettings
     {
         // The duplicates make ties likely. Each node's pick is a hash of the seed and the node's name.
         int[] priorities = [0, 1, 1, 5, 5, 9];
-        return new SplitMix64(seed ^ 0x9210_2177).Below(SeedsPerPriorities) == 0
+        return new SplitMix64(seed ^ 0x9210_2177).OneIn(SeedsPerPriorities)
             ? name => priorities[new SplitMix64(name.Aggregate(seed, (mixed, letter) => (mixed * 31) + letter)).Below(priorities.Length)]
             : null;
     }
@@ -119,16 +119,15 @@ internal static class RandomSettings
         var random = new SplitMix64(seed ^ 0x7423_5401);
         return limits with
         {
-            ManyLeases = RandomSize(1, 5), GroupCommitCommands = RandomSize(2, 5), BatchPuts = RandomSize(2, 3), PendingSizeBytes =
-                RandomSize(512, 16),
+            ManyLeases = random.PickPowerOfTwo(5),
+            GroupCommitCommands = 2 * random.PickPowerOfTwo(5),
+            BatchPuts = 2 * random.PickPowerOfTwo(3),
+            PendingSizeBytes = 512 * random.PickPowerOfTwo(16),
         };
-
-        // For example, RandomSize(2, 3) is 2, 4 or 8.
-        int RandomSize(int minimum, int doublings) => minimum << (int)random.Below(doublings);
     }
 
     /// <summary>Whether the nodes of this seed store values in files instead of only in memory.</summary>
-    public static bool UsesValueFiles(ulong seed) => new SplitMix64(seed ^ 0x7A1F_11E5).Below(SeedsPerValueFiles) == 0;
+    public static bool UsesValueFiles(ulong seed) => new SplitMix64(seed ^ 0x7A1F_11E5).OneIn(SeedsPerValueFiles);
 
     /// <summary>
     /// Shrinks the storage limits, so that even the small values of a run are moved to value files and log entries are read back from disk.
@@ -140,17 +139,17 @@ internal static class RandomSettings
         return storage with
         {
             InlineBytes = (int)random.Below(MaxInlineBytes),
-            ValueBatchBytes = MinBatchBytes << (int)random.Below(BatchDoublings),
-            SegmentSizeBytes = TinySegmentBytes << (int)random.Below(FileDoublings),
-            LogMemoryBytes = 1L << (int)random.Below(LogMemoryDoublings),
-            CacheSizeBytes = random.Below(2) == 0 ? 0 : MinCacheBytes << (int)random.Below(CacheDoublings),
-            MaintenanceRateBytes = MinMaintenanceRateBytes << (int)random.Below(MaintenanceRateDoublings),
-            ReserveBytes = random.Below(2) == 0 ? SmallReserveBytes : storage.ReserveBytes,
+            ValueBatchBytes = MinBatchBytes * random.PickPowerOfTwo(BatchDoublings),
+            SegmentSizeBytes = TinySegmentBytes * random.PickPowerOfTwo(FileDoublings),
+            LogMemoryBytes = random.PickPowerOfTwo(LogMemoryDoublings),
+            CacheSizeBytes = random.OneIn(2) ? 0 : MinCacheBytes * random.PickPowerOfTwo(CacheDoublings),
+            MaintenanceRateBytes = MinMaintenanceRateBytes * random.PickPowerOfTwo(MaintenanceRateDoublings),
+            ReserveBytes = random.OneIn(2) ? SmallReserveBytes : storage.ReserveBytes,
         };
     }
 
     /// <summary>Whether the nodes of this seed store the key index on disk, provided that they use value files.</summary>
-    public static bool UsesIndexFiles(ulong seed) => new SplitMix64(seed ^ 0x1DE8_F11E).Below(2) == 0;
+    public static bool UsesIndexFiles(ulong seed) => new SplitMix64(seed ^ 0x1DE8_F11E).OneIn(2);
 
     /// <summary>
     /// Shrinks the limits of the on-disk key index (an LSM tree), so that the memtable is flushed to an SSTable every 10 to 100 changes and
@@ -161,8 +160,8 @@ internal static class RandomSettings
         var random = new SplitMix64(seed ^ 0x1DE8_0B75);
         return storage with
         {
-            IndexMemoryBytes = MinIndexMemoryBytes << (int)random.Below(FileDoublings),
-            IndexBlockBytes = MinBlockBytes << (int)random.Below(FileDoublings),
+            IndexMemoryBytes = MinIndexMemoryBytes * random.PickPowerOfTwo(FileDoublings),
+            IndexBlockBytes = MinBlockBytes * random.PickPowerOfTwo(FileDoublings),
             ValueBatchBytes = Math.Max(storage.ValueBatchBytes, MinIndexBatchBytes),
         };
     }

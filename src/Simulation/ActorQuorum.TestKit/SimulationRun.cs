@@ -138,7 +138,7 @@ public sealed class SimulationRun
     public SimulationReport Execute(CancellationToken cancellationToken = default)
     {
         var random = new SplitMix64(_options.Seed ^ 0xC11E_4275);
-        var clients = MinClients << (int)random.Below(ClientDoublings);
+        var clients = MinClients * random.PickPowerOfTwo(ClientDoublings);
         for (var number = 1; number <= clients; number++)
         {
             var meanPause = TimeSpan.FromSeconds((double)clients / _options.OperationsPerSecond);
@@ -216,7 +216,7 @@ public sealed class SimulationRun
         Cluster.Network.CorruptedPerThousand = (int)random.Below(MaxCorruptChunksPerThousand);
 
         // Each misread chunk wastes a whole snapshot transfer, so half of the seeds have none.
-        Cluster.Network.MisreadPerThousand = random.Below(2) == 0 ? 0 : (int)random.Below(MaxMisreadChunksPerThousand);
+        Cluster.Network.MisreadPerThousand = random.OneIn(2) ? 0 : (int)random.Below(MaxMisreadChunksPerThousand);
     }
 
     /// <summary>Periodically compacts the MVCC history as a client would, through each node in turn, until the clients stop.</summary>

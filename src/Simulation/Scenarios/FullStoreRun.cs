@@ -38,7 +38,7 @@ internal sealed class FullStoreRun
 
         // InstallBytes limits the memory for installing a received snapshot in a running node. A third of the seeds set it to zero, so that
         // a node must restart and load the snapshot from its disk.
-        long? installBytes = _random.Below(3) == 0 ? 0 : null;
+        long? installBytes = _random.OneIn(3) ? 0 : null;
         Cluster = new(3, options.Seed, node => node with
         {
             Election = node.Election with { Heartbeat = TimeSpan.FromMilliseconds(250), Timeout = TimeSpan.FromSeconds(2) },
@@ -63,7 +63,7 @@ internal sealed class FullStoreRun
             Cluster.RunFor(s_noticeTime);
             Fill();
             var smallest = Cluster.Nodes.MinBy(node => node.Disk.CapacityBytes)!;
-            CrashAndRejoin(_random.Below(4) == 0 ? Cluster.Nodes[0] : smallest);
+            CrashAndRejoin(_random.OneIn(4) ? Cluster.Nodes[0] : smallest);
             WipeAndRejoin(smallest);
             ReplaceKeys(every: 5);
             Converge();
@@ -132,8 +132,8 @@ internal sealed class FullStoreRun
         Cluster.Restart(node);
         for (var crashes = _random.Below(3); crashes > 0; crashes--)
         {
-            Cluster.RunFor(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(3)));
-            Cluster.Crash(node, (CrashMode)_random.Below(5));
+            Cluster.RunFor(_random.Below(TimeSpan.FromSeconds(3)));
+            Cluster.Crash(node, _random.PickCrashMode());
             Cluster.Restart(node);
         }
 

@@ -72,7 +72,7 @@ internal sealed class HttpExchange(UserProcess caller, IReadOnlyList<SimulatedPr
         var now = caller.Host.Cluster.Now;
         if (listening.Exists(replica => replica.Process.PausedUntil <= now))
             listening.RemoveAll(replica => replica.Process.PausedUntil > now);
-        var replica = listening.Count == 0 ? null : listening[(int)caller.Host.Random.Below(listening.Count)];
+        var replica = listening.Count == 0 ? null : caller.Host.Random.Pick(listening);
         if (replica is null) Fail("the connection was refused, because no web server is running there", caller.Link.NextLatency());
         else if (!caller.Link.Reaches(replica.Name) || caller.Link.DropsRequests) Fail("no connection", s_lossDelay);
         else Deliver(replica.Current, FindServer(replica)!);

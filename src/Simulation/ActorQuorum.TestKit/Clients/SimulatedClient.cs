@@ -37,7 +37,7 @@ internal sealed class SimulatedClient(
     public bool IsBusy { get; private set; }
 
     /// <summary>Schedules the next request after a random pause.</summary>
-    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, meanPause * 2), SendNextRequest);
+    public void Start() => cluster.Simulation.After(random.Below(meanPause * 2), SendNextRequest);
 
     private void SendNextRequest()
     {
@@ -65,7 +65,7 @@ internal sealed class SimulatedClient(
     private SimulatedNode ChooseNode()
     {
         var randomIndex = (int)random.Below(cluster.Nodes.Count);
-        if (random.Below(2) == 0) return cluster.Nodes[randomIndex];
+        if (random.OneIn(2)) return cluster.Nodes[randomIndex];
         for (var i = 0; i < cluster.Nodes.Count; i++)
         {
             var node = cluster.Nodes[(randomIndex + i) % cluster.Nodes.Count];
@@ -87,7 +87,7 @@ internal sealed class SimulatedClient(
 
     private SimulatedRequest Send(SimulatedNode node, KeyValueInput input) => input.Kind switch
     {
-        KeyValueOperation.Get => cluster.Get(node, input.Key, timeoutSeconds: random.Below(2) == 0 ? TimeoutSeconds : ShortTimeoutSeconds),
+        KeyValueOperation.Get => cluster.Get(node, input.Key, timeoutSeconds: random.OneIn(2) ? TimeoutSeconds : ShortTimeoutSeconds),
         KeyValueOperation.Put => cluster.Put(node, input.Key, input.Value!, TimeoutSeconds),
         KeyValueOperation.Delete => cluster.Delete(node, input.Key, TimeoutSeconds),
         _ => cluster.CompareAndSet(node, input.Key, input.Expected, input.Value!, TimeoutSeconds),

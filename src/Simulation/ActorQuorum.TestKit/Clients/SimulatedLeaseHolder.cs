@@ -35,7 +35,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     public bool IsBusy { get; private set; }
 
     /// <summary>Grants a new lease after a pause.</summary>
-    public void Start() => After(random.Between(TimeSpan.Zero, s_pause * 2), () =>
+    public void Start() => After(random.Below(s_pause * 2), () =>
     {
         _leaseId += IdStep;
 
@@ -164,7 +164,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     /// <summary>Sends a request to a random running node.</summary>
     private void Send(Func<SimulatedNode, SimulatedRequest> send, Action<SimulatedRequest> onCompleted)
     {
-        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        var node = random.Pick(cluster.Nodes);
         if (!node.IsRunning)
         {
             After(s_pause, () => Send(send, onCompleted));

@@ -25,7 +25,7 @@ internal sealed class SimulatedWatcher(SimulatedCluster cluster, SplitMix64 rand
     /// <summary>Key ranges as in etcd: an empty end means a single key, and <c>\0</c> means all keys from the start key on.</summary>
     private static readonly (string Key, string End)[] s_ranges = [("k1", ""), ("k", "l"), ("k1", "k4"), ("k2", "\0")];
     private readonly WatchOptions _options = ChooseOptions(random);
-    private TimeSpan _maxDelay = TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings));
+    private TimeSpan _maxDelay = TimeSpan.FromMilliseconds(random.PickPowerOfTwo(DelayDoublings));
     private readonly List<KeyVersion> _changes = [];
     private SimulatedNode? _node;
 
@@ -49,14 +49,14 @@ internal sealed class SimulatedWatcher(SimulatedCluster cluster, SplitMix64 rand
         _reconnectAt = TimeSpan.Zero;
     }
 
-    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, s_checkInterval), CheckConnection);
+    public void Start() => cluster.Simulation.After(random.Below(s_checkInterval), CheckConnection);
 
     private static WatchOptions ChooseOptions(SplitMix64 random)
     {
-        var (key, end) = s_ranges[random.Below(s_ranges.Length)];
+        var (key, end) = random.Pick(s_ranges);
         return new(new(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(end)))
         {
-            SkipsPuts = random.Below(6) == 0, SkipsDeletes = random.Below(6) == 0,
+            SkipsPuts = random.OneIn(6), SkipsDeletes = random.OneIn(6),
         };
     }
 
@@ -72,7 +72,7 @@ internal sealed class SimulatedWatcher(SimulatedCluster cluster, SplitMix64 rand
         _watch?.Dispose();
         _watch = null;
         var nodes = _isCatchingUp ? cluster.Members : cluster.Nodes;
-        var node = nodes[(int)random.Below(nodes.Count)];
+        var node = random.Pick(nodes);
         if (!node.IsRunning) return;
         _node = node;
         _actors = node.Actors;
@@ -83,7 +83,7 @@ internal sealed class SimulatedWatcher(SimulatedCluster cluster, SplitMix64 rand
         cluster.Coverage.Watches++;
     }
 
-    private void ReadLater(Watch watch) => cluster.Simulation.After(random.Between(TimeSpan.Zero, _maxDelay), () =>
+    private void ReadLater(Watch watch) => cluster.Simulation.After(random.Below(_maxDelay), () =>
     {
         if (watch == _watch && _node!.Actors == _actors) Read(watch);
     });
@@ -109,7 +109,7 @@ internal sealed class SimulatedWatcher(SimulatedCluster cluster, SplitMix64 rand
             return;
         }
 
-        if (mayDelay && !_isCatchingUp && _changes.Count > 0 && cluster.SlowReads is { } slow && slow.Random.Below(4) == 0)
+        if (mayDelay && !_isCatchingUp && _changes.Count > 0 && cluster.SlowReads is { } slow && slow.Random.OneIn(4))
             slow.ContinueLater(_node!, () => DeliverAfterSlowRead(watch, state, slow));
         else
             Deliver(watch, state);
@@ -151,8 +151,8 @@ internal sealed class SimulatedWatcher(SimulatedCluster cluster, SplitMix64 rand
             throw CreateViolation($"missed {missed}, and continues at revision {watch.NextRevision}");
         _nextRevision = watch.NextRevision;
         if (state == WatchState.Behind) ReadLater(watch);
-        else if (random.Below(2) == 0) Wait(watch);
-        else cluster.Simulation.After(random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
+        else if (random.OneIn(2)) Wait(watch);
+        else cluster.Simulation.After(random.Below(s_maxGap), () => Wait(watch));
     }
 
     /// <summary>Loads the values of the pending changes, and returns the exception if one is unavailable, or null on success.</summary>

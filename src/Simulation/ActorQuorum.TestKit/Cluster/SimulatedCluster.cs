@@ -59,7 +59,7 @@ public sealed partial class SimulatedCluster
         Network = new(Simulation, Invariants.Coverage)
         {
             Delivered = Invariants.Renewals.OnDelivered,
-            EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).Below(SeedsPerEncoding) == 0,
+            EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).OneIn(SeedsPerEncoding),
             IsCommitted = Invariants.Writes.IsCommitted,
         };
 

@@ -23,7 +23,7 @@ internal sealed class SlowReads(SimulatedCluster cluster, SplitMix64 random)
     public void ContinueLater(SimulatedNode node, Action read, Action? onEnded = null, int doublings = DelayDoublings)
     {
         var actors = node.Actors;
-        var delay = random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1 << (int)random.Below(doublings)));
+        var delay = random.PickDelay(doublings);
         cluster.Simulation.After(delay, () => (node.IsRunning && node.Actors == actors ? read : onEnded)?.Invoke());
     }
 

@@ -1,6 +1,5 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
@@ -33,8 +32,8 @@ internal sealed partial class FaultActions
     /// </summary>
     private void SlowDown(SimulatedNode node, TimeSpan duration)
     {
-        var max = MinSlowLatency * (1 << (int)random.Below(SlowDiskDoublings));
-        node.DiskLatency = new(random.Below(2) == 0 ? max / 2 : max / SlowDiskSpread, max);
+        var max = MinSlowLatency * random.PickPowerOfTwo(SlowDiskDoublings);
+        node.DiskLatency = new(random.OneIn(2) ? max / 2 : max / SlowDiskSpread, max);
         RecordDelay(node, duration + (2 * max));
         after(duration, () => node.DiskLatency = DiskLatency.Fast);
     }
@@ -46,7 +45,7 @@ internal sealed partial class FaultActions
     private void FailFlush(SimulatedNode node)
     {
         cluster.FailNextFlush(node);
-        if (node.Values.Store is { Files.IsEmpty: false } && random.Below(2) == 0) node.Disk.FailNextFlush(ValueFiles.Suffix);
+        if (node.Values.Store is { Files.IsEmpty: false } && random.OneIn(2)) node.Disk.FailNextFlush(ValueFiles.Suffix);
     }
 
     /// <summary>
@@ -64,13 +63,12 @@ internal sealed partial class FaultActions
             return;
         }
 
-        after(random.Between(TimeSpan.Zero, MaxReclaimTime / (1 << (int)random.Below(LatencyDoublings))), () =>
+        after(random.Below(MaxReclaimTime / random.PickPowerOfTwo(LatencyDoublings)), () =>
         {
             if (IsDown(node) || node.Values.Store != store) return;
             cluster.Coverage.Values.InterruptedReclaims++;
 
-            // Any of the four crash modes after ProcessOnly, which are the power failures.
-            TakeDown(node, (CrashMode)(1 + random.Below(4)), duration / 2);
+            TakeDown(node, random.PickPowerFailure(), duration / 2);
         });
     }
 
@@ -116,7 +114,7 @@ internal sealed partial class FaultActions
         if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;
         var segments = node.Disk.FilesUnder(node.LogDirectory);
         if (segments.Count == 0) return;
-        var (path, length) = segments[(int)random.Below(segments.Count)];
+        var (path, length) = random.Pick(segments);
         if (length < MinLogBytesToCorrupt) return;
 
         // Choose an offset in the first quarter of the segment, because those bytes have usually been flushed.

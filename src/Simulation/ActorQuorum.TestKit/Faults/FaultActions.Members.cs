@@ -18,8 +18,8 @@ internal sealed partial class FaultActions
         var end = cluster.Now + InterruptionPeriod;
         cluster.Invariants.JointConfigurationReceived = () =>
         {
-            if (cluster.Now < end && random.Below(5) == 0)
-                after(random.Between(TimeSpan.Zero, MaxInterruptDelay), () => Interrupt(duration));
+            if (cluster.Now < end && random.OneIn(5))
+                after(random.Below(MaxInterruptDelay), () => Interrupt(duration));
         };
     }
 
@@ -30,11 +30,11 @@ internal sealed partial class FaultActions
     private void Interrupt(TimeSpan duration)
     {
         if (cluster.Leader is not { } leader || leader.Core.Membership is not { IsJoint: true } members) return;
-        var favorsNewVoters = random.Below(2) == 0;
+        var favorsNewVoters = random.OneIn(2);
         var (favoredVoters, otherVoters) = favorsNewVoters ? (members.Voters, members.Outgoing) : (members.Outgoing, members.Voters);
         var side = favoredVoters.Select(voter => voter.Id).Where(id => id != leader.Id)
             .OrderBy(id => otherVoters.Any(other => other.Id == id)).Take((favoredVoters.Length / 2) + 1).ToHashSet();
-        if (random.Below(2) == 0) TakeDown(leader, CrashMode.ProcessOnly, duration);
+        if (random.OneIn(2)) TakeDown(leader, CrashMode.ProcessOnly, duration);
         var sides = cluster.Nodes.GroupBy(node => side.Contains(node.Id))
             .Select(group => group.Select(node => node.Name).ToArray()).ToArray();
         BeginNetworkFault(() => cluster.AddPartition(sides), duration);

@@ -1,5 +1,4 @@
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Faults;
 
@@ -7,7 +6,6 @@ namespace ActorQuorum.TestKit.Faults;
 // cluster, like etcd's --force-new-cluster). To the cluster, each of them looks like a lost disk.
 internal sealed partial class FaultActions
 {
-    private const int CrashModes = 5;
     private readonly List<SoloRun> _soloRuns = [];
     private FileLossFault? _fileLoss;
 
@@ -64,7 +62,7 @@ internal sealed partial class FaultActions
     public void StopForMaintenance(SimulatedNode node)
     {
         _downNodes.Add(node.Number);
-        cluster.Crash(node, (CrashMode)random.Below(CrashModes));
+        cluster.Crash(node, random.PickCrashMode());
         cluster.FillDisk(node, long.MaxValue);
     }
 }

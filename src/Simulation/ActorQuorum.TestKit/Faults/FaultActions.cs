@@ -47,8 +47,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         {
             case FaultKind.Crash: Kill(node, CrashMode.ProcessOnly, duration); break;
 
-            // Any of the four crash modes after ProcessOnly, which are the power failures.
-            case FaultKind.PowerLoss: Kill(node, (CrashMode)(1 + random.Below(4)), duration); break;
+            case FaultKind.PowerLoss: Kill(node, random.PickPowerFailure(), duration); break;
             case FaultKind.Partition: PartitionNetwork(node, duration); break;
             case FaultKind.OneWayCut: CutOneWay(node, duration); break;
             case FaultKind.Loss: BeginNetworkFault(() => cluster.Network.LostPerThousand = (int)random.Below(200), duration); break;
@@ -57,7 +56,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
                 break;
             case FaultKind.Delay:
                 BeginNetworkFault(
-                    () => cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(4 << (int)random.Below(LatencyDoublings)), duration);
+                    () => cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(4 * random.PickPowerOfTwo(LatencyDoublings)), duration);
                 break;
             case FaultKind.Reordering:
                 BeginNetworkFault(() => cluster.Network.ReorderedPerThousand = (int)random.Below(200), duration);
@@ -83,7 +82,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
 
             // Restarts the node from an older copy of its data directory.
             case FaultKind.OldCopy: new OldCopyFault(cluster, random, after, this, node).Begin(duration); break;
-            case FaultKind.HungDisk: HangDisk(node, duration * 2, isOnlyLog: random.Below(2) == 0); break;
+            case FaultKind.HungDisk: HangDisk(node, duration * 2, isOnlyLog: random.OneIn(2)); break;
             case FaultKind.WallClock: SetWallClock(node); break;
             case FaultKind.Restore: new RestoreFault(cluster, random, after, this).Begin(node, duration); break;
             case FaultKind.StraySnapshot: new StraySnapshotFault(cluster, random, after, this).Begin(node, duration); break;
@@ -128,7 +127,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// </summary>
     private void Kill(SimulatedNode node, CrashMode mode, TimeSpan duration)
     {
-        if (random.Below(2) == 0)
+        if (random.OneIn(2))
         {
             TakeDown(node, mode, duration);
             return;
@@ -149,7 +148,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private void PauseProcess(SimulatedNode node, TimeSpan duration)
     {
         cluster.Pause(node, duration);
-        if (random.Below(2) == 0)
+        if (random.OneIn(2))
             BeginNetworkFault(
                 () => cluster.Isolate(node), duration + TimeSpan.FromMilliseconds(random.Below(MaxExtraIsolationMilliseconds)));
     }
@@ -164,7 +163,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         after(timeout + duration, () =>
         {
             // Half of the machines lose power before the restart, so that unflushed data is lost.
-            if (!node.HasProcess && random.Below(2) == 0) node.Disk.Crash((CrashMode)(1 + random.Below(4)));
+            if (!node.HasProcess && random.OneIn(2)) node.Disk.Crash(random.PickPowerFailure());
             StartNode(node);
         });
     }
@@ -192,18 +191,18 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// </summary>
     private void PartitionNetwork(SimulatedNode node, TimeSpan duration)
     {
-        var isMinority = random.Below(2) == 0;
+        var isMinority = random.OneIn(2);
 
         // The number of other nodes that can join the node's side while it remains a minority.
         var remainingMinority = (cluster.Nodes.Count - 1) / 2 - 1;
         bool IsOnTargetSide(SimulatedNode other) =>
-            other == node || (random.Below(2) == 0 && (!isMinority || remainingMinority-- > 0));
+            other == node || (random.OneIn(2) && (!isMinority || remainingMinority-- > 0));
         var sides = cluster.Nodes.GroupBy(IsOnTargetSide).Select(side => side.Select(node => node.Name).ToArray()).ToArray();
         BeginNetworkFault(() => cluster.AddPartition(sides), duration);
     }
 
     private void CutOneWay(SimulatedNode node, TimeSpan duration) =>
-        BeginNetworkFault(() => cluster.CutOneWay(node, cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]), duration);
+        BeginNetworkFault(() => cluster.CutOneWay(node, random.Pick(cluster.Nodes)), duration);
 
     /// <summary>
     /// Starts a network fault. When its duration has elapsed, the whole network heals, which also ends overlapping faults.
@@ -227,8 +226,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// </summary>
     private void SetWallClock(SimulatedNode node)
     {
-        var error = random.Below(2) == 0 ? TimeSpan.FromHours(1) : random.Between(TimeSpan.Zero, MaxWallClockError);
-        node.Machine.WallClockError = random.Below(2) == 0 ? error : -error;
+        var error = random.OneIn(2) ? TimeSpan.FromHours(1) : random.Below(MaxWallClockError);
+        node.Machine.WallClockError = random.OneIn(2) ? error : -error;
         cluster.TraceFault($"the wall clock of {node.Name} is wrong by {node.Machine.WallClockError.TotalHours:F0} hours");
         cluster.Invariants.Recorder?.FaultInjected("wall-clock", node);
     }
@@ -236,7 +235,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// <summary>Simulates CPU starvation: each run of an actor's mailbox (a <i>turn</i>) starts after a random delay.</summary>
     private void Starve(SimulatedNode node, TimeSpan duration)
     {
-        node.MaxTurnDelay = TimeSpan.FromMilliseconds(MinTurnDelayMilliseconds << (int)random.Below(TurnDelayDoublings));
+        node.MaxTurnDelay = TimeSpan.FromMilliseconds(MinTurnDelayMilliseconds * random.PickPowerOfTwo(TurnDelayDoublings));
         after(duration, () => node.MaxTurnDelay = TimeSpan.Zero);
     }
 }

@@ -34,7 +34,7 @@ internal static class FaultSelection
 
         // FlipBit and the faults that split off a node exclude each other, so one seed in three keeps FlipBit. The XOR constant is an
         // arbitrary salt.
-        var flipsBits = new SplitMix64(options.Seed ^ 0xF11B_B175).Below(SeedsPerBitFlips) == 0;
+        var flipsBits = new SplitMix64(options.Seed ^ 0xF11B_B175).OneIn(SeedsPerBitFlips);
         return flipsBits ? faults.RemoveAll(LeavesCluster) : faults.Remove(FaultKind.FlipBit);
     }
 

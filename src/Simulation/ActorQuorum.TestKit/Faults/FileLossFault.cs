@@ -23,7 +23,7 @@ internal sealed class FileLossFault(
         if (node.Disk.FilesUnder(node.LogDirectory) is not [.., var current] segments) return false;
         cluster.TraceFault($"log files of {node.Name} are deleted");
         cluster.Invariants.Recorder?.FaultInjected("lose-files", node);
-        if (random.Below(2) == 0)
+        if (random.OneIn(2))
             foreach (var (path, _) in segments.SkipLast(1)) node.Disk.Unlink(path);
         var content = node.Disk.Unlink(current.Path);
         _hasGrown = () => content.Length > current.Length;

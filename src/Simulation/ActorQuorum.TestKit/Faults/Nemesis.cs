@@ -41,8 +41,8 @@ public sealed class Nemesis
         _actions = new(cluster, _random, After);
         _weighted =
         [
-            .. faults.Order().Where(_ => usesAll || _random.Below(2) == 0)
-                .SelectMany(fault => Enumerable.Repeat(fault, 1 << (int)_random.Below(WeightDoublings))),
+            .. faults.Order().Where(_ => usesAll || _random.OneIn(2))
+                .SelectMany(fault => Enumerable.Repeat(fault, _random.PickPowerOfTwo(WeightDoublings))),
         ];
         After(TimeSpan.Zero, StartFault);
         After(BaseInterval, RestartStopped);
@@ -74,7 +74,7 @@ public sealed class Nemesis
     private void StartFault()
     {
         if (_weighted.IsEmpty) return;
-        _actions.Begin(_weighted[(int)_random.Below(_weighted.Length)], ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
+        _actions.Begin(_random.Pick(_weighted), ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
         After(_random.Between(BaseInterval / 2, MaxPause), StartFault);
     }
 
@@ -86,17 +86,17 @@ public sealed class Nemesis
     private SimulatedNode ChooseNode()
     {
         var nodes = _cluster.Nodes;
-        var randomNode = nodes[(int)_random.Below(nodes.Count)];
-        return _random.Below(2) == 0 ? randomNode : nodes.FirstOrDefault(node => node.IsRunning && node.Role == Role.Leader) ?? randomNode;
+        var randomNode = _random.Pick(nodes);
+        return _random.OneIn(2) ? randomNode : nodes.FirstOrDefault(node => node.IsRunning && node.Role == Role.Leader) ?? randomNode;
     }
 
     /// <summary>Polls for a new leader, and sometimes injects a fault before that leader has committed its first entry.</summary>
     private void CheckForNewLeader()
     {
         var elections = _cluster.Coverage.Elections;
-        if (elections > _seenElections && !_weighted.IsEmpty && _random.Below(3) == 0)
+        if (elections > _seenElections && !_weighted.IsEmpty && _random.OneIn(3))
         {
-            var fault = _weighted[(int)_random.Below(_weighted.Length)];
+            var fault = _random.Pick(_weighted);
             if (!LosesDisk(fault)) _actions.Begin(fault, ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
         }
 

@@ -18,7 +18,7 @@ internal sealed class OldCopyFault(
     {
         if (!actions.CanSurviveDiskLoss(node) || !node.IsDurable) return;
         var copy = node.CopyDirectory();
-        if (random.Below(2) == 0) actions.Begin(FaultKind.Reset, node, s_pause);
+        if (random.OneIn(2)) actions.Begin(FaultKind.Reset, node, s_pause);
         after(duration / 2, () => Stop(copy, duration, MaxAttempts));
     }
 
@@ -42,7 +42,7 @@ internal sealed class OldCopyFault(
         actions.StartNode(node);
 
         // Force an election, in which the stale node can vote before any leader has told it that its data is outdated.
-        if (random.Below(2) == 0 && cluster.Leader is { } leader) actions.Begin(FaultKind.Crash, leader, duration);
+        if (random.OneIn(2) && cluster.Leader is { } leader) actions.Begin(FaultKind.Crash, leader, duration);
     }
 
     /// <summary>

@@ -1,7 +1,6 @@
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
@@ -32,7 +31,7 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
     /// </summary>
     public static void SchedulePowerCut(SimulatedCluster cluster, SplitMix64 random, SimulatedNode node, Func<bool> mayFail, Action failed)
     {
-        var word = s_operationKeywords[random.Below(s_operationKeywords.Length)];
+        var word = random.Pick(s_operationKeywords);
         var callsToSkip = random.Below(MaxSkippedCalls);
         node.Disk.LosesPowerAt = call =>
         {
@@ -47,7 +46,7 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
     /// <summary>Half of the time, restarts a crashed node and cuts its power again during recovery.</summary>
     public static void InterruptStart(SimulatedCluster cluster, SplitMix64 random, SimulatedNode node)
     {
-        if (random.Below(2) == 0) return;
+        if (random.OneIn(2)) return;
         node.Disk.LosePowerAfter((int)random.Below(MaxCallsDuringStart));
         try
         {
@@ -60,24 +59,22 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
             cluster.TraceFault($"the start of {node.Name} ends with {failure.GetType().Name}");
         }
 
-        cluster.Crash(node, RandomCrashMode(random));
+        cluster.Crash(node, random.PickCrashMode());
     }
 
-    public void Begin() => after(random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Begin() => after(random.Below(s_maxPause), () =>
     {
-        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        var node = random.Pick(cluster.Nodes);
         if (node.IsRunning) SchedulePowerCut(cluster, random, node, () => IsUp(node), () => after(TimeSpan.Zero, () => Cut(node)));
         Begin();
     });
-
-    private static CrashMode RandomCrashMode(SplitMix64 random) => (CrashMode)random.Below(Enum.GetValues<CrashMode>().Length);
 
     private bool IsUp(SimulatedNode node) => !actions.IsDown(node) && !node.IsOutOfService;
 
     private void Cut(SimulatedNode node)
     {
         if (!IsUp(node)) return;
-        actions.TakeDown(node, RandomCrashMode(random), random.Between(TimeSpan.Zero, s_maxDowntime));
+        actions.TakeDown(node, random.PickCrashMode(), random.Below(s_maxDowntime));
         InterruptStart(cluster, random, node);
     }
 }

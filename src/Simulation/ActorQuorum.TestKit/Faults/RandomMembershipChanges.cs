@@ -33,7 +33,7 @@ internal sealed class RandomMembershipChanges
     private void MakeNextChange()
     {
         if (_cluster.Leader is { } leader) RequestRandomChange(leader.Core.Membership);
-        After(_random.Between(TimeSpan.Zero, MaxPause), MakeNextChange);
+        After(_random.Below(MaxPause), MakeNextChange);
     }
 
     private void RequestRandomChange(Membership members)
@@ -69,7 +69,7 @@ internal sealed class RandomMembershipChanges
     private void Promote(Membership members)
     {
         if (members.Learners.Select(member => member.Id).ToList() is { Count: > 0 } learners)
-            SendToRandomNode(new PromoteMembers([learners[(int)_random.Below(learners.Count)]]));
+            SendToRandomNode(new PromoteMembers([_random.Pick(learners)]));
     }
 
     /// <summary>
@@ -78,14 +78,14 @@ internal sealed class RandomMembershipChanges
     /// </summary>
     private void Shrink(Membership members)
     {
-        var target = members.Members[(int)_random.Below(members.Members.Length)];
-        if (_random.Below(2) == 0 && _cluster.Leader is { } leader && members.Find(leader.Id) is { } leaderMember) target = leaderMember;
+        var target = _random.Pick(members.Members);
+        if (_random.OneIn(2) && _cluster.Leader is { } leader && members.Find(leader.Id) is { } leaderMember) target = leaderMember;
         if (!target.IsLearner && (members.Voters.Length <= MinVoters || HasLostDisk(members, target.Id))) return;
         SendToRandomNode(new DetachMembers([target.Id]));
 
         // Half of the removed processes are stopped later. The rest keep running as non-members.
-        if (FindNode(target.Id) is not { } node || _random.Below(2) == 0) return;
-        After(_random.Between(TimeSpan.Zero, MaxStartDelay), () =>
+        if (FindNode(target.Id) is not { } node || _random.OneIn(2)) return;
+        After(_random.Below(MaxStartDelay), () =>
         {
             if (!node.IsRunning || IsMember(node)) return;
             node.IsOutOfService = true;
@@ -105,8 +105,7 @@ internal sealed class RandomMembershipChanges
 
     private void SendToRandomNode(MembershipChange change)
     {
-        var nodes = _cluster.Nodes;
-        var node = nodes[(int)_random.Below(nodes.Count)];
+        var node = _random.Pick(_cluster.Nodes);
         if (node.IsRunning) _cluster.RequestMembershipChange(node, change);
     }
 
@@ -124,13 +123,13 @@ internal sealed class RandomMembershipChanges
     /// </summary>
     private void MaybeStartLater(SimulatedNode node)
     {
-        if (_random.Below(6) == 0) return;
-        After(_random.Between(TimeSpan.Zero, MaxStartDelay), () =>
+        if (_random.OneIn(6)) return;
+        After(_random.Below(MaxStartDelay), () =>
         {
             if (!node.IsOutOfService || node.SoloNode is not null) return;
 
             // A node without an incarnation (data directory ID) has never run, so it has no old disk to keep.
-            if (node.Incarnation == 0 || _random.Below(2) == 0)
+            if (node.Incarnation == 0 || _random.OneIn(2))
             {
                 _cluster.Join(node);
                 return;

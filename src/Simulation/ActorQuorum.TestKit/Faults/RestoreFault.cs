@@ -24,7 +24,7 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
         var actors = source.Actors!;
         for (var reader = 0; reader < Readers; reader++)
         {
-            var readingTime = random.Between(TimeSpan.Zero, duration / 2);
+            var readingTime = random.Below(duration / 2);
             actors.Export(new(export => cluster.Simulation.After(readingTime, () => Read(export)), static (_, _) => { }));
         }
 
@@ -52,7 +52,7 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
 
     private void Restore(byte[] backup, TimeSpan duration)
     {
-        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        var node = random.Pick(cluster.Nodes);
 
         // The restore destroys the node's data, which the cluster must be able to survive. The node must also store its data on disk, and
         // be an initial member.

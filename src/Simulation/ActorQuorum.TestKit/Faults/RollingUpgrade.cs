@@ -25,7 +25,7 @@ internal sealed class RollingUpgrade
         _cluster = cluster;
         _nemesis = nemesis;
         _random = new(seed ^ 0x0B64_ADE5);
-        _maxPause = MinPause * (1 << (int)_random.Below(PauseDoublings));
+        _maxPause = MinPause * _random.PickPowerOfTwo(PauseDoublings);
         cluster.Simulation.After(_maxPause, Step);
     }
 
@@ -43,16 +43,16 @@ internal sealed class RollingUpgrade
     private void Step()
     {
         if (_isStopped) return;
-        var release = _random.Below(StepsPerDowngrade) == 0 ? SimulatedReleases.Older : SimulatedReleases.Newer;
+        var release = _random.OneIn(StepsPerDowngrade) ? SimulatedReleases.Older : SimulatedReleases.Newer;
         if (_cluster.Nodes.Where(node => node.InstalledRelease != release).ToList() is { Count: > 0 } candidates)
         {
-            var node = candidates[(int)_random.Below(candidates.Count)];
+            var node = _random.Pick(candidates);
             _cluster.TraceFault($"install a release with feature level {release.SupportedLevel} on {node.Name}");
             node.InstalledRelease = release;
             _cluster.Coverage.Installations++;
-            if (node.IsRunning) _nemesis.Restart(node, _random.Between(TimeSpan.Zero, MaxDowntime));
+            if (node.IsRunning) _nemesis.Restart(node, _random.Below(MaxDowntime));
         }
 
-        _cluster.Simulation.After(_random.Between(TimeSpan.Zero, _maxPause), Step);
+        _cluster.Simulation.After(_random.Below(_maxPause), Step);
     }
 }

@@ -1,7 +1,6 @@
 using ActorQuorum.Core;
 using ActorQuorum.TestKit.Clients;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Linearizability;
 using ActorQuorum.TestKit.Linearizability.Models;
 using ActorQuorum.TestKit.Processes;
@@ -16,7 +15,6 @@ namespace ActorQuorum.TestKit.Faults;
 internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, SimulatedNode soloNode)
 {
     private const int Clients = 2;
-    private const int CrashModes = 5;
     private static readonly TimeSpan s_meanPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan s_leadershipTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_minRun = TimeSpan.FromMilliseconds(200);
@@ -54,7 +52,7 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
     private void Run()
     {
         if (_isFinished) return;
-        soloNode.DiskLatency = random.Below(2) == 0 ? DiskLatency.Slow : DiskLatency.Fast;
+        soloNode.DiskLatency = random.OneIn(2) ? DiskLatency.Slow : DiskLatency.Fast;
         cluster.Restart(soloNode);
         var actors = soloNode.Actors;
         after(s_leadershipTimeout, () =>
@@ -68,7 +66,7 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
         {
             if (_isFinished) return;
             Stop();
-            after(random.Between(TimeSpan.Zero, s_maxPause), Run);
+            after(random.Below(s_maxPause), Run);
         });
     }
 
@@ -76,7 +74,7 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
     {
         if (!soloNode.HasProcess) return;
         RequireSameState();
-        cluster.Crash(soloNode, (CrashMode)random.Below(CrashModes));
+        cluster.Crash(soloNode, random.PickCrashMode());
     }
 
     /// <summary>

@@ -21,7 +21,7 @@ internal sealed class StraySnapshotFault(
     {
         if (!node.IsRunning) return;
         if (node.Role == Role.Leader) Depose(node, duration);
-        else Send(node, isFresh: random.Below(2) == 0);
+        else Send(node, isFresh: random.OneIn(2));
     }
 
     /// <summary>
@@ -36,7 +36,7 @@ internal sealed class StraySnapshotFault(
         for (var write = 0; write < UncommittedWrites; write++) cluster.Put(leader, "stray", "");
         after(s_electionTime, () =>
         {
-            if (random.Below(2) == 0) return;
+            if (random.OneIn(2)) return;
             actions.BeginNetworkFault(
                 () => cluster.Drop(message => message.To == leader.Name && message.Kind == nameof(AppendEntries)), duration / 2);
             Send(leader, isFresh: true);

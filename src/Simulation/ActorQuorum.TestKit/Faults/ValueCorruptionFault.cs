@@ -32,7 +32,7 @@ internal sealed class ValueCorruptionFault(
 
     public void Begin(TimeSpan duration)
     {
-        if (random.Below(3) > 0)
+        if (!random.OneIn(3))
         {
             CorruptFiles(duration);
             return;
@@ -62,7 +62,7 @@ internal sealed class ValueCorruptionFault(
         if (!TryBegin()) return;
         if (node.Values.VersionsInFiles.FirstOrDefault(version => Encoding.UTF8.GetString(version.Key) == Key) is { } stored)
             FlipBit(stored);
-        if (random.Below(4) > 0)
+        if (!random.OneIn(4))
             actions.BeginNetworkFault(() => cluster.Drop(message => message.Kind == nameof(ValueReply)), duration);
         cluster.CompareAndSet(node, Key, Value, Value);
     }
@@ -70,13 +70,13 @@ internal sealed class ValueCorruptionFault(
     private void CorruptFiles(TimeSpan duration)
     {
         if (!TryBegin()) return;
-        var stopsNode = random.Below(2) == 0;
-        var flipsBits = random.Below(2) == 0;
+        var stopsNode = random.OneIn(2);
+        var flipsBits = random.OneIn(2);
         if (flipsBits) FlipBits();
 
         // Index.Older holds the on-disk layers of the key index. If it has SSTables, sometimes corrupt one of those too.
-        if (node.Actors!.View.State.View.Index.Older.Files is [_, ..] indexes && random.Below(3) == 0)
-            FlipBit(indexes[(int)random.Below(indexes.Length)].File);
+        if (node.Actors!.View.State.View.Index.Older.Files is [_, ..] indexes && random.OneIn(3))
+            FlipBit(random.Pick(indexes).File);
         if (!stopsNode)
         {
             if (!flipsBits) Truncate(ListFiles().SkipLast(1).Where(IsComplete));
@@ -84,7 +84,7 @@ internal sealed class ValueCorruptionFault(
         }
 
         actions.StopForMaintenance(node);
-        if (!flipsBits && random.Below(2) == 0) Truncate(ListFiles());
+        if (!flipsBits && random.OneIn(2)) Truncate(ListFiles());
         else if (!flipsBits) Delete();
         after(duration, () => actions.StartNode(node));
     }
@@ -113,10 +113,10 @@ internal sealed class ValueCorruptionFault(
     /// </summary>
     private void FlipBits()
     {
-        var versions = (random.Below(2) == 0 ? node.Values.VersionsInFiles : node.Values.VersionsInFiles.DistinctBy(version => version.Key))
+        var versions = (random.OneIn(2) ? node.Values.VersionsInFiles : node.Values.VersionsInFiles.DistinctBy(version => version.Key))
             .ToList();
         for (var flips = 1 + random.Below(MaxFlips); flips > 0 && versions.Count > 0; flips--)
-            FlipBit(versions[(int)random.Below(versions.Count)]);
+            FlipBit(random.Pick(versions));
     }
 
     private void FlipBit(StoredValue value)
@@ -138,7 +138,7 @@ internal sealed class ValueCorruptionFault(
     /// </remarks>
     private void Truncate(IEnumerable<(string Path, int Length)> files)
     {
-        foreach (var (path, length) in files.Where(file => file.Length > 0 && random.Below(2) == 0))
+        foreach (var (path, length) in files.Where(file => file.Length > 0 && random.OneIn(2)))
         {
             node.Disk.Truncate(path, random.Below(length));
             RecordCorruption(path);
@@ -147,8 +147,8 @@ internal sealed class ValueCorruptionFault(
 
     private void Delete()
     {
-        var deletesAll = random.Below(2) == 0;
-        foreach (var (path, _) in ListFiles().Where(_ => deletesAll || random.Below(2) == 0))
+        var deletesAll = random.OneIn(2);
+        foreach (var (path, _) in ListFiles().Where(_ => deletesAll || random.OneIn(2)))
         {
             node.Disk.Delete(path);
             RecordCorruption(path);

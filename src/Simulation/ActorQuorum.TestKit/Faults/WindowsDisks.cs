@@ -28,7 +28,7 @@ internal sealed class WindowsDisks
         HoldRandomFiles();
     }
 
-    public static bool IsEnabledFor(ulong seed) => new SplitMix64(seed ^ 0x3140_0575).Below(SeedsPerWindows) == 0;
+    public static bool IsEnabledFor(ulong seed) => new SplitMix64(seed ^ 0x3140_0575).OneIn(SeedsPerWindows);
 
     /// <summary>Releases all held files, and waits until the nodes have deleted those that they could not delete before.</summary>
     /// <exception cref="TimeoutException">A file could not be deleted in time.</exception>
@@ -49,11 +49,11 @@ internal sealed class WindowsDisks
             // A fault may have replaced the disk, so attach the file holders again if they are missing.
             var holders = node.Disk.Windows ??= CreateHolders(node);
             holders.AdvanceTime(s_period);
-            if (_random.Below(4) != 0 || node.Disk.Paths is not [_, ..] paths) continue;
-            var path = paths[(int)_random.Below(paths.Length)];
+            if (!_random.OneIn(4) || node.Disk.Paths is not [_, ..] paths) continue;
+            var path = _random.Pick(paths);
 
             // Simulate a backup tool. It cannot exclude writers from a file that the node already has open.
-            holders.Hold(path, _random.Between(s_period, s_maxBackup), allowsWriters: node.Disk.IsOpen(path) || _random.Below(2) == 0);
+            holders.Hold(path, _random.Between(s_period, s_maxBackup), allowsWriters: node.Disk.IsOpen(path) || _random.OneIn(2));
         }
 
         _cluster.Simulation.After(s_period, HoldRandomFiles);
@@ -64,7 +64,7 @@ internal sealed class WindowsDisks
         var holders = new ExternalFileHolders();
         holders.Written = path =>
         {
-            if (!_isStopped && _random.Below(4) == 0) holders.Hold(path, _random.Between(TimeSpan.Zero, s_maxScan), allowsWriters: false);
+            if (!_isStopped && _random.OneIn(4)) holders.Hold(path, _random.Below(s_maxScan), allowsWriters: false);
         };
         holders.DeleteWaits = (path, time) =>
         {

@@ -167,7 +167,7 @@ internal sealed class SimulatedProcess
         if (Accepts?.Invoke(mailbox) == false) return;
         var maxDelay = _maxTurnDelay?.Invoke() ?? TimeSpan.Zero;
         if (maxDelay == TimeSpan.Zero) _simulation.Schedule(this, mailbox);
-        else _simulation.After(_simulation.Random.Between(TimeSpan.Zero, maxDelay), () => RunMailbox(mailbox));
+        else _simulation.After(_simulation.Random.Below(maxDelay), () => RunMailbox(mailbox));
     }
 
     /// <summary>Runs a mailbox, unless the process has ended or is paused.</summary>

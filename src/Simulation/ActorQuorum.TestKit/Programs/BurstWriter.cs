@@ -29,10 +29,10 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
     private readonly List<List<SimulatedRequest>> _puts = [];
     private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Start() => cluster.Simulation.After(random.Below(s_maxPause), () =>
     {
         if (_isStopped) return;
-        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        var node = random.Pick(cluster.Nodes);
 
         for (var remaining = 2 + random.Below(MaxPuts - 1); remaining > 0 && node.IsRunning; remaining--) Put(node);
         if (isHarsh) Read(node);
@@ -59,10 +59,10 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
 
         // Send a plain put, which is never retried. Retries are used only in harsh runs, on a node that has begun to serve. Harsh runs
         // also give some plain puts a short timeout, or cancel them.
-        if (!isHarsh || node.Level < FeatureLevel.Previous || random.Below(2) == 0)
+        if (!isHarsh || node.Level < FeatureLevel.Previous || random.OneIn(2))
         {
-            attempts.Add(cluster.Put(node, key, value, isHarsh && random.Below(4) == 0 ? RandomDelay().TotalSeconds : 5));
-            if (isHarsh && random.Below(4) == 0) cluster.Simulation.After(RandomDelay(), attempts[0].Cancel);
+            attempts.Add(cluster.Put(node, key, value, isHarsh && random.OneIn(4) ? RandomDelay().TotalSeconds : 5));
+            if (isHarsh && random.OneIn(4)) cluster.Simulation.After(RandomDelay(), attempts[0].Cancel);
             return;
         }
 
@@ -72,8 +72,8 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
             Session: long.MaxValue, _puts.Count, Floor: Math.Max(0, _puts.Count - MaxOutstandingPuts), node.AppliedIndex);
         var command = WriteEnvelope.AddNumber(StringCommands.Put(key, value).Span, number);
         Send(node);
-        if (random.Below(2) == 0) Send(node);
-        else cluster.Simulation.After(RandomDelay(), () => Send(cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]));
+        if (random.OneIn(2)) Send(node);
+        else cluster.Simulation.After(RandomDelay(), () => Send(random.Pick(cluster.Nodes)));
 
         // For a write, Serializable only turns off the simulator's check that the response has a current revision. A retry would fail that
         // check, because it receives the response of the first attempt.
@@ -92,7 +92,7 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         for (var remaining = random.Below(Keys); remaining > 0; remaining--) cluster.Get(node, $"{Prefix}{remaining}");
     }
 
-    private TimeSpan RandomDelay() => random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings)));
+    private TimeSpan RandomDelay() => random.PickDelay(DelayDoublings);
 
     private static void Check(int number, List<SimulatedRequest> attempts, long[] revisions)
     {

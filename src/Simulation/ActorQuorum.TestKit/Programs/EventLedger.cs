@@ -36,7 +36,7 @@ internal sealed class EventLedger(SplitMix64 random, string[] ids)
         if (!holds) throw new GuaranteeViolationException(guarantee, FormattableString.Invariant(problem));
     }
 
-    public string ChooseId() => Ids[random.Below(Ids.Length)];
+    public string ChooseId() => random.Pick(Ids);
 
     /// <summary>Returns the known events of a persistence ID, including deleted events.</summary>
     public IEnumerable<(string Id, long SequenceNr)> GetEvents(string id) => _serials.Keys.Where(key => key.Id == id);

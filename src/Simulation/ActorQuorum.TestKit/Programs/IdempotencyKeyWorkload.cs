@@ -30,13 +30,13 @@ internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix6
     private int _pending;
     private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Start() => cluster.Simulation.After(random.Below(s_maxPause), () =>
     {
         if (_isStopped) return;
         var write = new Write($"write {++_writes}", cluster.Now);
         for (var attempt = 0; attempt < Attempts; attempt++)
         {
-            var delay = random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings)));
+            var delay = random.PickDelay(DelayDoublings);
             cluster.Simulation.After(delay, () => Send(write));
         }
 
@@ -51,9 +51,9 @@ internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix6
 
     private void Send(Write write)
     {
-        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        var node = random.Pick(cluster.Nodes);
         if (_isStopped || !node.IsRunning) return;
-        var value = random.Below(Attempts) == 0 ? "other" : "usual";
+        var value = random.OneIn(Attempts) ? "other" : "usual";
         var command = WriteEnvelope.AddKey(StringCommands.Put(StoreKey, value).Span, Encoding.UTF8.GetBytes(write.Key));
         var knownUntil = write.BeganAt + (node.Limits.IdempotencyKeyTime * GuaranteedLifetimeFraction);
 

@@ -100,7 +100,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
     {
         if (_isStopping) return;
         List<(RecordWrite Write, StoredEvent[] Events)> writes = [];
-        foreach (var id in s_ids.Where(_ => programs.Random.Below(2) == 0))
+        foreach (var id in s_ids.Where(_ => programs.Random.OneIn(2)))
             writes.Add((_ledger.CreateWrite(id, await RecoverAsync(store, id), out var events), events));
         await program.DelayAsync(s_maxPause / 4);
         var batch = writes.ConvertAll(pending => pending.Write);
@@ -116,7 +116,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
             _acknowledged++;
 
             // After a quarter of the writes, delete all but the last few events, except for the first persistence ID.
-            if (id == s_ids[0] || programs.Random.Below(4) > 0) continue;
+            if (id == s_ids[0] || !programs.Random.OneIn(4)) continue;
             _ledger.BeginDelete(id, events[^1].SequenceNr - programs.Random.Below(4), events[^1].SequenceNr);
             await new IdDeleter(JournalRouter.ForOneCluster(store, s_keys), id, actor: null)
                 .DeleteAsync(_ledger.GetDeletedTo(id), mayExceed: null, default);
@@ -138,7 +138,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
                 projection.Offset = found.Offset;
 
                 // Occasionally stop the projection, so that it resumes from its offset.
-                if (!_isStopping && programs.Random.Below(16) == 0) return;
+                if (!_isStopping && programs.Random.OneIn(16)) return;
             }
         }
     }

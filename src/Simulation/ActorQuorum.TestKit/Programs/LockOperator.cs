@@ -35,7 +35,7 @@ internal static class LockOperator
         var (found, _) = await store.RangeAsync(LockWaiter.First(ByteString.CopyFromUtf8(lockName)), default);
         if (found.Kvs is not [var first]) return;
         var locks = programs.Locks;
-        var revokes = programs.Random.Below(2) == 0;
+        var revokes = programs.Random.OneIn(2);
         programs.Cluster.TraceFault($"{(revokes ? "revoke the lease of" : "delete")} {first.Key.ToStringUtf8()}");
         if (revokes) locks.AllowRevoke(first.Lease);
         else locks.AllowDelete(first.Key);

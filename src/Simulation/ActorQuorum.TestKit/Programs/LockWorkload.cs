@@ -51,7 +51,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
         var options = new QuorumLockOptions { TimeToLive = timeToLive, Holder = program.Name, Time = program.Time };
         await using (var locks = new QuorumLocks(client.Store, options))
         {
-            var second = programs.Random.Below(3) == 0 ? CompeteAsync(program, client, locks) : Task.CompletedTask;
+            var second = programs.Random.OneIn(3) ? CompeteAsync(program, client, locks) : Task.CompletedTask;
             await Task.WhenAll(CompeteAsync(program, client, locks), second);
         }
 
@@ -70,11 +70,11 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
 
     private async Task<QuorumLock?> TryAcquireAsync(ProgramProcess program, QuorumLocks locks)
     {
-        var wait = programs.Random.Between(TimeSpan.Zero, s_maxWait);
+        var wait = programs.Random.Below(s_maxWait);
         using var timeout = new CancellationTokenSource(wait, program.Time);
         try
         {
-            return programs.Random.Below(4) == 0
+            return programs.Random.OneIn(4)
                 ? await locks.AcquireAsync(LockName, timeout.Token)
                 : await locks.TryAcquireAsync(LockName, wait);
         }
@@ -110,7 +110,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
         {
             await program.DelayAsync(s_maxWorkStep);
         }
-        while (held.IsHeld && (programs.Cluster.Now < atLeastUntil || _invariant.IsDeleted(holder) || programs.Random.Below(3) != 0));
+        while (held.IsHeld && (programs.Cluster.Now < atLeastUntil || _invariant.IsDeleted(holder) || !programs.Random.OneIn(3)));
 
         program.Stepped -= Check;
         _invariant.End(holder, isLost: !held.IsHeld);

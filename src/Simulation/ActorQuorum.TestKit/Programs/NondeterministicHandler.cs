@@ -73,7 +73,7 @@ internal sealed class NondeterministicHandler
     {
         if (_builds.TryGetValue(process, out var build)) return build;
         var version = _flaws.HasFlag(Flaws.ChangesAtRestart) ? _random.Below(3) : 0;
-        return _builds[process] = new(version, _flaws.HasFlag(Flaws.ThrowsOnSomeMembers) && _random.Below(4) == 0);
+        return _builds[process] = new(version, _flaws.HasFlag(Flaws.ThrowsOnSomeMembers) && _random.OneIn(4));
     }
 
     /// <summary>The simulated version of the handler's code in one process, and that process's state.</summary>

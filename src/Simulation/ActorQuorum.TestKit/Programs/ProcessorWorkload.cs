@@ -28,10 +28,10 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     private string? _lastSeen;
     private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Start() => cluster.Simulation.After(random.Below(s_maxPause), () =>
     {
         if (_isStopped) return;
-        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        var node = random.Pick(cluster.Nodes);
         if (node.IsRunning) SendBurst(node);
         Start();
     });
@@ -81,7 +81,7 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
         var expected = _lastSeen;
         var next = $"{NondeterministicHandler.ReadCount(expected) + 1} rival";
         cluster.Simulation.After(
-            random.Between(TimeSpan.Zero, s_maxRivalDelay), () => cluster.CompareAndSet(node, NondeterministicHandler.Key, expected, next));
+            random.Below(s_maxRivalDelay), () => cluster.CompareAndSet(node, NondeterministicHandler.Key, expected, next));
     }
 
     /// <summary>

@@ -53,10 +53,10 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
         string name, Func<ProgramProcess, ProgramClient, Task> main, Func<ProgramClient, DriftingClock, Setup>? actors = null)
     {
         var clock = new DriftingClock(cluster.Simulation);
-        var link = new ClientLink(cluster.Simulation, Random) { ResetsConnections = !options.SilentCuts || Random.Below(2) == 0 };
+        var link = new ClientLink(cluster.Simulation, Random) { ResetsConnections = !options.SilentCuts || Random.OneIn(2) };
 
         // Always use the load balancer if the membership changes, because a fixed list of addresses would become outdated.
-        var router = options.Changes || Random.Below(2) == 0 ? _balancer : new(cluster, ClientRouterKind.Direct);
+        var router = options.Changes || Random.OneIn(2) ? _balancer : new(cluster, ClientRouterKind.Direct);
         var client = new ProgramClient(router.Connect(link, () => clock.Process!, decorate: Adapt), link);
         var process = actors is null
             ? new SimulatedProcess(cluster.Simulation, clock)
@@ -74,9 +74,9 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     /// <returns>The time until which the holder should keep working, or zero if no fault was scheduled.</returns>
     public TimeSpan MaybeInjectHolderFault(ProgramProcess program, ProgramClient client)
     {
-        var fault = Random.Below(2) == 0 ? FaultKind.Pause : FaultKind.Partition;
-        if (!HasFaults || Random.Below(HoldersPerFault) != 0 || !options.Faults.Contains(fault)) return TimeSpan.Zero;
-        var delay = Random.Between(TimeSpan.Zero, s_maxHolderFaultDelay);
+        var fault = Random.OneIn(2) ? FaultKind.Pause : FaultKind.Partition;
+        if (!HasFaults || !Random.OneIn(HoldersPerFault) || !options.Faults.Contains(fault)) return TimeSpan.Zero;
+        var delay = Random.Below(s_maxHolderFaultDelay);
         var duration = Random.Between(s_maxFaultDuration / 3, s_maxFaultDuration);
         if (fault == FaultKind.Partition) client.Link.SlowUntil = cluster.Now + delay;
         cluster.Simulation.After(delay, () => Inject(fault, duration, program, client));
@@ -97,11 +97,11 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     private IStoreGateway Adapt(IStoreGateway gateway) => HasOlderRelease ? new OlderReleaseGateway(gateway) : gateway;
 
     private void ScheduleFault(ProgramProcess program, ProgramClient client, Action restart) =>
-        cluster.Simulation.After(Random.Between(TimeSpan.Zero, s_maxFaultInterval), () =>
+        cluster.Simulation.After(Random.Below(s_maxFaultInterval), () =>
         {
             if (!HasFaults) return;
-            var fault = s_faults[(int)Random.Below(s_faults.Length)];
-            var duration = Random.Between(TimeSpan.Zero, s_maxFaultDuration);
+            var fault = Random.Pick(s_faults);
+            var duration = Random.Below(s_maxFaultDuration);
             if (options.Faults.Contains(fault)) Inject(fault, duration, program, client);
             if (program.Process.IsStopped) cluster.Simulation.After(duration, restart);
             else ScheduleFault(program, client, restart);

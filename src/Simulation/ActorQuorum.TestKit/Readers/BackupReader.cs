@@ -22,10 +22,10 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
     private int _activeBackups;
     private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(slowReads.Random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Start() => cluster.Simulation.After(slowReads.Random.Below(s_maxPause), () =>
     {
         if (_isStopped) return;
-        var node = cluster.Nodes[(int)slowReads.Random.Below(cluster.Nodes.Count)];
+        var node = slowReads.Random.Pick(cluster.Nodes);
         if (node.IsRunning) node.Actors!.Export(new(export => Begin(node, export), static (_, _) => { }));
         Start();
     });

@@ -29,14 +29,14 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
 
     private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(slowReads.Random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Start() => cluster.Simulation.After(slowReads.Random.Below(s_maxPause), () =>
     {
         if (_isStopped) return;
-        var node = cluster.Nodes[(int)slowReads.Random.Below(cluster.Nodes.Count)];
+        var node = slowReads.Random.Pick(cluster.Nodes);
         if (node.IsRunning)
         {
             var view = node.Actors!.View.State.View;
-            if (slowReads.Random.Below(3) == 0) RunRead(node, () => BeginHash(node, view));
+            if (slowReads.Random.OneIn(3)) RunRead(node, () => BeginHash(node, view));
             else ReadLater(node, () => ReadRange(node, view));
         }
 

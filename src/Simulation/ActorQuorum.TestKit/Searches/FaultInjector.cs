@@ -46,8 +46,8 @@ internal sealed class FaultInjector(SimulatedCluster cluster, SearchOptions opti
         // Node faults hit the node that the program last used. A third hit a random node instead, unless the fault must isolate the program
         // together with its own node.
         var node = program.Current.Node ?? program.Link.LastNode ?? cluster.Leader ?? cluster.Nodes[0];
-        if (fault.Effect != FaultEffect.DisconnectWithNode && random.Below(3) == 0)
-            node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        if (fault.Effect != FaultEffect.DisconnectWithNode && random.OneIn(3))
+            node = random.Pick(cluster.Nodes);
 
         var link = program.Link;
         return fault.Effect switch
@@ -128,7 +128,7 @@ internal sealed class FaultInjector(SimulatedCluster cluster, SearchOptions opti
     private TimeSpan ChooseTimeUntilSuccessorHasWorked(TimeSpan takeover, SplitMix64 random)
     {
         var longest = LongestFault;
-        var work = random.Below(4) == 0 ? random.Between(TimeSpan.Zero, longest / 8) : random.Between(longest / 4, longest);
+        var work = random.OneIn(4) ? random.Below(longest / 8) : random.Between(longest / 4, longest);
         return options.LimitFault(takeover + work);
     }
 
@@ -140,12 +140,12 @@ internal sealed class FaultInjector(SimulatedCluster cluster, SearchOptions opti
         // A killed or stopped program usually stays down only briefly, as under most supervisors. A quarter stay down eight times as long,
         // because some bugs appear only if other replicas work in the meantime.
         if (fault.Effect is FaultEffect.Kill or FaultEffect.Stop)
-            return random.Between(longest / 2, longest) / (random.Below(4) == 0 ? 2 : 16);
+            return random.Between(longest / 2, longest) / (random.OneIn(4) ? 2 : 16);
 
         // Three quarters of the faults that drop requests or responses end just after the request timeout, so that several fit into one
         // seed. The remaining faults last at least that long, and at least half of the longest duration.
         var beyondTimeout = Min(RequestTimeout * 1.1, longest);
-        return fault.Effect is FaultEffect.DropResponses or FaultEffect.DropRequests && random.Below(4) > 0
+        return fault.Effect is FaultEffect.DropResponses or FaultEffect.DropRequests && !random.OneIn(4)
             ? beyondTimeout
             : random.Between(beyondTimeout > longest / 2 ? beyondTimeout : longest / 2, longest);
 

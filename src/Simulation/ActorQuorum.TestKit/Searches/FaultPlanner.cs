@@ -76,9 +76,9 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         // because the client hides most of them from the application.
         var plan = PlanSingleEffect(effect.Value, occurrence, defaultSeedsPerEffect, random);
         var nodeEffects = Array.FindAll(_effects, other => other is CrashNode or PauseNode or DisconnectNode);
-        if (nodeEffects.Length == 0 || random.Below(3) > 0) return plan;
+        if (nodeEffects.Length == 0 || !random.OneIn(3)) return plan;
         var time = random.Between(duration / 2, duration);
-        return [.. plan, new(nodeEffects[random.Below(nodeEffects.Length)], random.Next()) { Time = time, IsShort = true }];
+        return [.. plan, new(random.Pick(nodeEffects), random.Next()) { Time = time, IsShort = true }];
     }
 
     /// <summary>
@@ -126,7 +126,7 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
 
         // Two thirds of the seeds that pause or disconnect a program keep their faults from overlapping, so that another replica can take
         // over. A takeover always needs that replica.
-        var isExclusive = effect == Takeover || (effect is Pause or Disconnect or DisconnectWithNode && random.Below(3) > 0);
+        var isExclusive = effect == Takeover || (effect is Pause or Disconnect or DisconnectWithNode && !random.OneIn(3));
         List<PlannedFault> plan = [];
         for (var index = occurrence * perSeed; index < (occurrence + 1) * perSeed; index++)
         {
@@ -139,15 +139,15 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
 
         // The loop below repeats the planned faults one to three calls later. A quarter of the seeds skip that, because a single fault is
         // enough for most bugs, and a later fault can hide its effect.
-        if (random.Below(4) == 0) return plan;
+        if (random.OneIn(4)) return plan;
         for (var index = 0; index < Math.Max(perSeed, FaultsPerSeed - perSeed); index++)
         {
-            var gap = random.Below(2) == 0 ? 1 : 2 + (int)random.Below(2);
+            var gap = random.OneIn(2) ? 1 : 2 + (int)random.Below(2);
             plan.Add(plan[index] with { Seed = random.Next(), SkippedCalls = plan[index].SkippedCalls + gap });
         }
 
         // A fault without a site targets a call that the baseline run never made, such as one in error handling.
-        if (random.Below(2) == 0) plan.Add(plan[0] with { Seed = random.Next(), Site = null, SkippedCalls = 0 });
+        if (random.OneIn(2)) plan.Add(plan[0] with { Seed = random.Next(), Site = null, SkippedCalls = 0 });
         return plan;
     }
 
@@ -162,12 +162,12 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
             .OrderBy(calls => (calls.Site.Kind != CallKind.Lease, FaultTargets.IsApplicationWork(calls))).ToList();
         while (plan.Count < FaultsPerStorm)
         {
-            var fault = new PlannedFault(_effects[random.Below(_effects.Length)], random.Next()) { IsShort = random.Below(3) > 0 };
+            var fault = new PlannedFault(random.Pick(_effects), random.Next()) { IsShort = !random.OneIn(3) };
 
             // Once the plan has as many faults as there are sites, half of the further faults start at a random time instead of at a call.
-            if (sites.Count == 0 || (plan.Count >= sites.Count && random.Below(2) == 0))
+            if (sites.Count == 0 || (plan.Count >= sites.Count && random.OneIn(2)))
             {
-                plan.Add(fault with { Time = random.Between(TimeSpan.Zero, duration) });
+                plan.Add(fault with { Time = random.Below(duration) });
                 continue;
             }
 

@@ -129,7 +129,7 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
 
         // Each order of magnitude is equally likely, because nothing says how long the program's other work takes.
         static TimeSpan ChooseDelay(SplitMix64 random) =>
-            random.Between(TimeSpan.Zero, s_minDelay * (1 << (int)random.Below(MaxDelayDoublings)));
+            random.Below(s_minDelay * random.PickPowerOfTwo(MaxDelayDoublings));
     }
 
     private bool TryBegin(PlannedFault fault, SimulatedProgram program, CallSite? site)

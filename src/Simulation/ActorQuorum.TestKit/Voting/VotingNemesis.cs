@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Voting;
-using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Voting;
@@ -38,10 +37,10 @@ internal sealed class VotingNemesis
         _configure = configure;
         _weighted =
         [
-            .. faults.Order().Where(_ => _random.Below(3) > 0)
-                .SelectMany(fault => Enumerable.Repeat(fault, 1 << (int)_random.Below(WeightDoublings))),
+            .. faults.Order().Where(_ => !_random.OneIn(3))
+                .SelectMany(fault => Enumerable.Repeat(fault, _random.PickPowerOfTwo(WeightDoublings))),
         ];
-        After(_random.Between(TimeSpan.Zero, s_maxPause), StartFault);
+        After(_random.Below(s_maxPause), StartFault);
         After(s_baseInterval, RestartStopped);
     }
 
@@ -70,7 +69,7 @@ internal sealed class VotingNemesis
     private void StartFault()
     {
         if (_weighted.IsEmpty) return;
-        var fault = _weighted[(int)_random.Below(_weighted.Length)];
+        var fault = _random.Pick(_weighted);
         var voter = ChooseVoter();
         _cluster.Coverage.Faults++;
         TraceFault($"{fault} {voter.Number} {voter.Name}");
@@ -81,8 +80,8 @@ internal sealed class VotingNemesis
     /// <summary>Chooses a node. Half of the faults target a master if there is one.</summary>
     private SimulatedVoter ChooseVoter()
     {
-        var randomVoter = _cluster.Voters[(int)_random.Below(_cluster.Voters.Count)];
-        return _random.Below(2) == 0 ? randomVoter : _cluster.Masters.FirstOrDefault() ?? randomVoter;
+        var randomVoter = _random.Pick(_cluster.Voters);
+        return _random.OneIn(2) ? randomVoter : _cluster.Masters.FirstOrDefault() ?? randomVoter;
     }
 
     private void Begin(VotingFaultKind fault, SimulatedVoter voter, TimeSpan duration)
@@ -119,7 +118,7 @@ internal sealed class VotingNemesis
     private void TakeDown(SimulatedVoter voter, TimeSpan duration, int port)
     {
         if (!voter.IsRunning) return;
-        voter.Crash((CrashMode)_random.Below(Enum.GetValues<CrashMode>().Length));
+        voter.Crash(_random.PickCrashMode());
         _pendingRestarts.Add(voter.Number);
         After(duration, () => RestartIfPending(voter, port));
     }
@@ -138,13 +137,13 @@ internal sealed class VotingNemesis
 
     private void Partition(TimeSpan duration)
     {
-        _cluster.Disconnect([.. _cluster.Voters.Where(_ => _random.Below(2) == 0)]);
-        After(_random.Below(3) == 0 ? duration + s_maxFaultDuration : duration, _cluster.Network.Heal);
+        _cluster.Disconnect([.. _cluster.Voters.Where(_ => _random.OneIn(2))]);
+        After(_random.OneIn(3) ? duration + s_maxFaultDuration : duration, _cluster.Network.Heal);
     }
 
     private void CutOneWay(SimulatedVoter voter, TimeSpan duration)
     {
-        var other = _cluster.Voters[(int)_random.Below(_cluster.Voters.Count)];
+        var other = _random.Pick(_cluster.Voters);
         _cluster.Network.Links.Cut(voter.Number, other.Number);
         After(duration, _cluster.Network.Heal);
     }
@@ -184,7 +183,7 @@ internal sealed class VotingNemesis
             if (voter.IsRunning || _pendingRestarts.Contains(voter.Number) || _cluster.Running.Any(other => other.Name == voter.Name))
                 continue;
             _pendingRestarts.Add(voter.Number);
-            var port = _random.Below(2) == 0 ? voter.Port : 8000 + (int)_random.Below(1000);
+            var port = _random.OneIn(2) ? voter.Port : 8000 + (int)_random.Below(1000);
             After(_random.Between(s_baseInterval, s_maxFaultDuration), () => RestartIfPending(voter, port));
         }
 

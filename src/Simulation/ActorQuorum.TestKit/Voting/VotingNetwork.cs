@@ -64,7 +64,7 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
 
         // A reordered message bypasses the link's queue. Half of those are also delivered in order, which duplicates them.
         if (isReordered) Deliver(source, target, message, simulation.Random.Between(Links.MinLatency, s_maxReorderDelay));
-        if (!isReordered || simulation.Random.Below(2) == 0)
+        if (!isReordered || simulation.Random.OneIn(2))
             Deliver(source, target, message, Links.RandomDelay(source.Number, target.Number));
         return true;
     }

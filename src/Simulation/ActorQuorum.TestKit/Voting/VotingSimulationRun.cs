@@ -45,7 +45,7 @@ public sealed class VotingSimulationRun
         for (var i = 1; i <= _options.Nodes; i++)
         {
             Cluster.Start($"n{i}", 8000 + (int)_random.Below(1000), Configure);
-            if (_random.Below(4) == 0) Cluster.Simulation.RunFor(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4)));
+            if (_random.OneIn(4)) Cluster.Simulation.RunFor(_random.Below(TimeSpan.FromSeconds(4)));
         }
 
         var nemesis = new VotingNemesis(Cluster, _options.Seed, _options.Faults, Configure);

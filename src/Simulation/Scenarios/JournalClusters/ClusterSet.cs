@@ -87,8 +87,8 @@ internal sealed class ClusterSet
     private static SimulatedCluster Create(Simulation simulation, string name, ulong seed)
     {
         var random = new SplitMix64(seed ^ 0xF11E_5E75);
-        var hasValueFiles = random.Below(3) > 0;
-        var hasIndexFiles = hasValueFiles && random.Below(2) == 0;
+        var hasValueFiles = !random.OneIn(3);
+        var hasIndexFiles = hasValueFiles && random.OneIn(2);
         return new(CommandSet.Current, Nodes, seed, Configure, simulation: simulation);
 
         NodeOptions Configure(NodeOptions node)

@@ -64,7 +64,7 @@ internal sealed class JournalClustersRun
         _ledger = new(random, ids);
         _writers = new(_clusters, _ledger);
         _projections = new(_clusters, _ledger);
-        _erasures = _clusters.Random.Below(2) == 0 ? new(_clusters, _ledger) : null;
+        _erasures = _clusters.Random.OneIn(2) ? new(_clusters, _ledger) : null;
         _restore = new(_clusters, _ledger);
     }
 
@@ -81,9 +81,9 @@ internal sealed class JournalClustersRun
         _writers.Start();
         _projections.Start();
         _erasures?.Start();
-        var growsAt = _clusters.Random.Between(TimeSpan.Zero, _options.Duration / 3);
+        var growsAt = _clusters.Random.Below(_options.Duration / 3);
         for (var number = 1; number <= 2; number++) _clusters.Start($"operator {number}", program => () => GrowAsync(program, growsAt));
-        _clusters.All[0].Simulation.After(_clusters.Random.Between(TimeSpan.Zero, _options.Duration), _restore.SaveBackup);
+        _clusters.All[0].Simulation.After(_clusters.Random.Below(_options.Duration), _restore.SaveBackup);
         _clusters.All[0].RunFor(_options.Duration);
         _clusters.Programs.EndFaults();
         nemeses.ForEach(nemesis => nemesis.Stop());
@@ -99,10 +99,10 @@ internal sealed class JournalClustersRun
     {
         var missing = _clusters.Names.Skip(1).Except(_added).ToList();
         if (missing.Count == 0 || _clusters.All[0].Now < growsAt) return;
-        var name = missing[(int)_clusters.Random.Below(missing.Count)];
-        var sourceCluster = _clusters.Random.Below(6) == 0 ? _clusters.Names[_clusters.Random.Below(_clusters.Names.Length)] : null;
+        var name = _clusters.Random.Pick(missing);
+        var sourceCluster = _clusters.Random.OneIn(6) ? _clusters.Random.Pick(_clusters.Names) : null;
         using var cancellation = new CancellationTokenSource(Timeout.InfiniteTimeSpan, program.Process.Time);
-        if (_clusters.Programs.HasFaults) cancellation.CancelAfter(_clusters.Random.Between(TimeSpan.Zero, s_maxCancelDelay));
+        if (_clusters.Programs.HasFaults) cancellation.CancelAfter(_clusters.Random.Below(s_maxCancelDelay));
         try
         {
             var growth = new JournalGrowth(program.CreateRouter(configuresAll: true)) { FirstEndpoints = JournalMap.FirstClusterName };

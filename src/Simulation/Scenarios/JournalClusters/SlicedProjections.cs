@@ -1,6 +1,7 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Programs;
 using static ActorQuorum.TestKit.Programs.EventLedger;
 
@@ -41,10 +42,10 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
         foreach (var projection in _all)
         {
             // A projection that starts late must catch up across many slice moves at once.
-            var startsAt = clusters.Random.Below(2) == 0 ? TimeSpan.Zero : clusters.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10));
+            var startsAt = clusters.Random.OneIn(2) ? TimeSpan.Zero : clusters.Random.Below(TimeSpan.FromSeconds(10));
             clusters.Start(projection.Name, program =>
             {
-                var router = program.CreateRouter(configuresAll: clusters.Random.Below(2) == 0);
+                var router = program.CreateRouter(configuresAll: clusters.Random.OneIn(2));
                 return () => clusters.All[0].Now < startsAt ? Task.CompletedTask : RequireServedAsync(ProjectAsync(router, projection));
             });
         }
@@ -86,7 +87,7 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
             {
                 projection.Offset = found.OffsetText;
                 if (ledger.Ids.Contains(found.PersistenceId)) Add(projection, found);
-                if (!IsStopping && clusters.Random.Below(32) == 0) return;
+                if (!IsStopping && clusters.Random.OneIn(32)) return;
             }
         }
     }

@@ -4,6 +4,7 @@ using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
+using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Programs;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
 using static ActorQuorum.TestKit.Programs.EventLedger;
@@ -30,7 +31,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 
     private Func<Task> CreateWriterStep(JournalProgram program, bool usesWrongEndpoints)
     {
-        var router = program.CreateRouter(configuresAll: clusters.Random.Below(2) == 0);
+        var router = program.CreateRouter(configuresAll: clusters.Random.OneIn(2));
 
         // A random IndexPacking (Auto, On or Off) controls whether the writer stores the query index entries of several writes under one
         // key.
@@ -42,8 +43,8 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 
             // Occasionally make every endpoint lead to the wrong cluster, but only once the router knows the routing map (which assigns
             // persistence IDs to clusters).
-            program.EndpointShift = usesWrongEndpoints && router.Topology?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
-            var ids = ledger.Ids.Where(_ => clusters.Random.Below(3) == 0).ToList();
+            program.EndpointShift = usesWrongEndpoints && router.Topology?.Map is not null && clusters.Random.OneIn(6) ? 1 : 0;
+            var ids = ledger.Ids.Where(_ => clusters.Random.OneIn(3)).ToList();
             await Task.WhenAll(ids.Select(id => RequireServedAsync(program, () => WriteAsync(router, writer, highestSequenceNrs, id))));
         };
     }
@@ -67,7 +68,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 
     private async Task WriteAsync(JournalRouter router, MultiClusterWriter writer, Dictionary<string, long> highestSequenceNrs, string id)
     {
-        if (!highestSequenceNrs.Remove(id, out var highest) || clusters.Random.Below(8) == 0)
+        if (!highestSequenceNrs.Remove(id, out var highest) || clusters.Random.OneIn(8))
         {
             IdRecovery? recovery = null;
             highest = await ledger.RecoverAsync(
@@ -75,17 +76,17 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
                 (_, to) => recovery!.ReplayAsync(1, to, default));
 
             // Sometimes stop after the recovery, like an actor that persists much later.
-            if (clusters.Random.Below(2) == 0 && highestSequenceNrs.TryAdd(id, highest)) return;
+            if (clusters.Random.OneIn(2) && highestSequenceNrs.TryAdd(id, highest)) return;
         }
 
         var write = ledger.CreateWrite(id, highest, out var events);
-        var isInOrder = clusters.Random.Below(4) == 0;
+        var isInOrder = clusters.Random.OneIn(4);
         await (isInOrder ? writer.WriteInOrderAsync([write]) : writer.WriteAsync(write));
         if (isInOrder) await write.Task;
         highestSequenceNrs[id] = Acknowledge(id, events);
 
         // Occasionally delete old events, but only of half of the persistence IDs.
-        if (Array.IndexOf(ledger.Ids, id) % 2 == 0 || clusters.Random.Below(6) > 0) return;
+        if (Array.IndexOf(ledger.Ids, id) % 2 == 0 || !clusters.Random.OneIn(6)) return;
         var to = highestSequenceNrs[id] - clusters.Random.Below(6);
         ledger.BeginDelete(id, to, highestSequenceNrs[id]);
         await new IdDeleter(router, id, actor: null).DeleteAsync(to, mayExceed: null, default);
@@ -103,7 +104,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         {
             var id = ledger.ChooseId();
             if (IsStopping) return;
-            if (!highestSequenceNrs.TryGetValue(id, out var highest) || clusters.Random.Below(3) == 0)
+            if (!highestSequenceNrs.TryGetValue(id, out var highest) || clusters.Random.OneIn(3))
             {
                 highestSequenceNrs[id] = await ledger.RecoverAsync(
                     id, async () => (await reader.ReadHighestAsync(KeyName.Of(id), default)).SequenceNr,

@@ -1,5 +1,6 @@
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.TestKit;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
@@ -25,7 +26,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
     private readonly HashSet<string> _moved = [];
 
     /// <summary>A quarter of the seeds never restore, so that every acknowledged write must survive in those runs.</summary>
-    private readonly bool _allowsRestores = context.Random.Below(4) > 0;
+    private readonly bool _allowsRestores = !context.Random.OneIn(4);
 
     private string? _adding;
 
@@ -84,7 +85,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         // The snapshot store may have its own routing map, which can assign persistence IDs differently from the journal's map.
         foreach (var router in context.Connect().Routers)
         {
-            var sourceCluster = name == s_names[0] && context.Random.Below(3) == 0 ? JournalMap.FirstClusterName : null;
+            var sourceCluster = name == s_names[0] && context.Random.OneIn(3) ? JournalMap.FirstClusterName : null;
             var growth = new JournalGrowth(router) { FirstEndpoints = JournalMap.FirstClusterName };
             await context.RunInterruptiblyAsync(token => growth.AddAsync(name, context.Addresses[name], sourceCluster, token));
         }
@@ -95,7 +96,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
 
     private Task SaveBackup()
     {
-        foreach (var (name, address) in context.Addresses.Where(_ => context.Random.Below(2) == 0))
+        foreach (var (name, address) in context.Addresses.Where(_ => context.Random.OneIn(2)))
             _backups.Add(new(name, Network.Clusters[address].SaveBackup(), GetVersions(Network.Clusters[address])));
         return Task.CompletedTask;
     }
@@ -103,7 +104,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
     private async Task RestoreAsync()
     {
         if (!_allowsRestores || _backups.Count == 0 || _adding is not null) return;
-        var (name, log, versions) = context.Choose(_backups);
+        var (name, log, versions) = context.Random.Pick(_backups);
         var others = context.Addresses.Where(other => other.Key != name).Select(other => GetVersions(Network.Clusters[other.Value]))
             .ToList();
         var current = GetVersions(Network.Clusters[context.Addresses[name]]);
@@ -116,13 +117,13 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         Network.Clusters.Remove(context.Addresses[name], out var former);
 
         // Sometimes restore at a new address.
-        if (name != JournalMap.FirstClusterName && context.Random.Below(3) == 0 && _moved.Add(name)) context.Addresses[name] += "+";
+        if (name != JournalMap.FirstClusterName && context.Random.OneIn(3) && _moved.Add(name)) context.Addresses[name] += "+";
         context.Trace($"restore {name} at {context.Addresses[name]}, from {log.Length} commands");
         var restored = Network.Clusters[context.Addresses[name]] = Network.Create(log);
         context.Ledger.OnRestore(
             restored.ListEvents(context.Keys[0]).Except(former!.ListEvents(context.Keys[0])).Select(lost => lost.Serial));
         _unaccepted.Add(name);
-        if (context.Random.Below(3) > 0) await FinishAsync();
+        if (!context.Random.OneIn(3)) await FinishAsync();
     }
 
     /// <summary>
@@ -138,14 +139,14 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         foreach (var (name, address) in addresses)
             Network.Clusters[address] = Network.Create(Network.Clusters[context.Addresses[name]].SaveBackup(), isCopy: true);
         var first = new Dictionary<string, string> { [JournalMap.FirstClusterName] = addresses[JournalMap.FirstClusterName] };
-        var isSeparate = context.Random.Below(2) == 0;
+        var isSeparate = context.Random.OneIn(2);
         context.Trace($"run a copy, {(isSeparate ? "as a journal of its own" : "with the original's map")}");
         foreach (var keys in context.Keys)
         {
             foreach (var address in addresses.Values.Where(_ => isSeparate))
                 await JournalSeparation.SeparateAsync(Network.Open(address, isForCopy: true), keys, addresses, "backup", default);
             var growth = new JournalGrowth(Network.Route(keys, first, acceptsAnyMap: true, isForCopy: true));
-            var endpoints = context.Random.Below(2) == 0 ? null : first[JournalMap.FirstClusterName];
+            var endpoints = context.Random.OneIn(2) ? null : first[JournalMap.FirstClusterName];
             if (!isSeparate)
                 await context.TryAsync("accepting a copy", () => growth.AcceptAsync(JournalMap.FirstClusterName, endpoints, default));
         }

@@ -4,6 +4,7 @@ using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
+using ActorQuorum.TestKit;
 using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
@@ -44,7 +45,7 @@ internal sealed class FakeClusterNetwork(SplitMix64 random)
         return new(new(stores, cluster => Open(cluster.Endpoints, isForCopy)), keys) { AcceptsAnyMap = acceptsAnyMap };
     }
 
-    private bool ShouldInjectFault(int oneIn) => HasFaults && random.Below(oneIn) == 0;
+    private bool ShouldInjectFault(int oneIn) => HasFaults && random.OneIn(oneIn);
 
     private Task DelayAsync(CancellationToken cancellationToken) => Task.Delay(
         random.Between(TimeSpan.FromMilliseconds(1), ShouldInjectFault(150) ? s_longDelay : s_usualDelay), Scheduler.Time,

@@ -85,16 +85,16 @@ internal sealed class JournalOperatorRun
         _context.Repeat(name, isRare ? 10 * s_actorPause : s_actorPause, async () =>
         {
             var expectation = _context.Ledger.Expect(id);
-            if (actor is not { } running || _context.Random.Below(8) == 0)
+            if (actor is not { } running || _context.Random.OneIn(8))
             {
                 actor = null;
                 actor = await SimulatedActor.RecoverAsync(program, id);
                 _context.Trace($"{name} recovers [{string.Join(' ', actor.State)}]");
                 _context.Ledger.Check(expectation, actor.State, "a recovery");
             }
-            else if (running.State.Length > 0 && _context.Random.Below(4) == 0)
+            else if (running.State.Length > 0 && _context.Random.OneIn(4))
             {
-                var keepsAllEvents = _context.Random.Below(3) == 0;
+                var keepsAllEvents = _context.Random.OneIn(3);
                 await running.SnapshotAsync(keptEvents: keepsAllEvents ? null : (int)_context.Random.Below(3));
                 _context.Trace($"{name} has saved a snapshot at {running.State.Length}");
             }
@@ -102,7 +102,7 @@ internal sealed class JournalOperatorRun
             {
                 // The actor is set to null during the write, so that it recovers at its next step if the write fails.
                 var next = _context.Ledger.Extend(running.State);
-                if (_context.Random.Below(3) == 0) next = _context.Ledger.Extend(next);
+                if (_context.Random.OneIn(3)) next = _context.Ledger.Extend(next);
                 actor = null;
                 await running.PersistAsync(next);
                 actor = running;

@@ -26,7 +26,7 @@ internal sealed class OperatorRunContext
         _programs = new(Clock, options with { Faults = [] });
         Network = new(Random);
         Network.Clusters[JournalMap.FirstClusterName] = Network.Create();
-        Keys = Random.Below(2) == 0 ? [new("events")] : [new("events"), new("snapshots")];
+        Keys = Random.OneIn(2) ? [new("events")] : [new("events"), new("snapshots")];
 
         // The last persistence ID is so long that the journal stores it as a hash.
         Ids = [.. Enumerable.Range(0, 4).Select(i => $"{i}-{Random.Below(9999)}".PadRight(i == 3 ? 70 : 0))];
@@ -52,8 +52,6 @@ internal sealed class OperatorRunContext
 
     /// <summary>The number of simulated processes that have not finished.</summary>
     public int Running { get; private set; }
-
-    public T Choose<T>(IReadOnlyList<T> items) => items[(int)Random.Below(items.Count)];
 
     /// <summary>Creates plugins that are configured with the first cluster only, and discover the others.</summary>
     public PluginProcess Connect() =>
@@ -99,7 +97,7 @@ internal sealed class OperatorRunContext
     public async Task RunInterruptiblyAsync(Func<CancellationToken, Task> command)
     {
         using var cancellation = new CancellationTokenSource(Timeout.InfiniteTimeSpan, Scheduler.Time);
-        if (!IsEnding && Random.Below(3) == 0) cancellation.CancelAfter(Random.Between(TimeSpan.Zero, s_maxCancelDelay));
+        if (!IsEnding && Random.OneIn(3)) cancellation.CancelAfter(Random.Below(s_maxCancelDelay));
         await command(cancellation.Token);
     }
 }

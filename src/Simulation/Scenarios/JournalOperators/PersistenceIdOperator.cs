@@ -1,6 +1,7 @@
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Scheduling;
+using ActorQuorum.TestKit;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
@@ -24,7 +25,7 @@ internal sealed class PersistenceIdOperator(OperatorRunContext context)
 
     public Task ActAsync()
     {
-        var id = context.Choose(context.Ids);
+        var id = context.Random.Pick(context.Ids);
         return context.Random.Below(5) switch
         {
             0 => EraseAsync(id),

@@ -5,6 +5,7 @@ using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
+using ActorQuorum.TestKit;
 using static ActorQuorum.TestKit.Programs.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
@@ -61,9 +62,9 @@ internal sealed class ProjectionChecks
         if (_mustRebuild) await RebuildAsync();
         var projection = CreateSettings();
         var count = 1 + (int)_context.Random.Below(4);
-        var workers = Enumerable.Range(0, count).Where(_ => _context.IsEnding || _context.Random.Below(4) > 0)
+        var workers = Enumerable.Range(0, count).Where(_ => _context.IsEnding || !_context.Random.OneIn(4))
             .Select(worker => new ProjectionWorker(projection, Offsets, SliceRange.ForWorker(worker, count))).ToList();
-        var runTime = _context.IsEnding ? s_maxRunTime : _context.Random.Between(TimeSpan.Zero, s_maxRunTime);
+        var runTime = _context.IsEnding ? s_maxRunTime : _context.Random.Below(s_maxRunTime);
         using var stop = new CancellationTokenSource(runTime, Scheduler.Time);
         await Task.WhenAll(workers.Select(worker => worker.RunAsync(stop.Token, stop.Token)));
     }
@@ -150,7 +151,7 @@ internal sealed class ProjectionChecks
 
     private Task HandleAsync(HandlerCall call)
     {
-        if (!_context.IsEnding && _context.Random.Below(20) == 0)
+        if (!_context.IsEnding && _context.Random.OneIn(20))
             throw new QuorumException(QuorumError.ProcessorFailed, "the handler fails");
         foreach (var found in call.Events) call.Writes.Put(GetName(found), "");
         return Task.CompletedTask;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core;
+using ActorQuorum.TestKit;
 
 namespace ActorQuorum.Proofs.Loads;
 
@@ -69,13 +70,13 @@ internal sealed record LoadShape
             KeyBytes = keyBytes,
             ValueBytes = valueBytes,
             Writers = PickWriters(random),
-            AdverseConditions = [.. Enum.GetValues<AdverseCondition>().Where(_ => random.Below(SeedsPerCondition) == 0)],
-            HasCommonPrefix = random.Below(3) == 0,
-            KeyCount = Pick(random, 8, 128, 1000, 10_000),
-            PutsPerRequest = Math.Min(fittingPuts, Pick(random, 1, 16, UsualTxnOperations, UsualTxnOperations, WideTxnOperations)),
-            Deletes = Pick(random, Enum.GetValues<DeleteStyle>()),
-            RevokesLeases = random.Below(2) == 0,
-            KeepsSomeKeys = random.Below(4) == 0,
+            AdverseConditions = [.. Enum.GetValues<AdverseCondition>().Where(_ => random.OneIn(SeedsPerCondition))],
+            HasCommonPrefix = random.OneIn(3),
+            KeyCount = random.Pick(8, 128, 1000, 10_000),
+            PutsPerRequest = Math.Min(fittingPuts, random.Pick(1, 16, UsualTxnOperations, UsualTxnOperations, WideTxnOperations)),
+            Deletes = random.Pick(Enum.GetValues<DeleteStyle>()),
+            RevokesLeases = random.OneIn(2),
+            KeepsSomeKeys = random.OneIn(4),
             DiskBytes = PickLogUniform(random, scale.MinDiskBytes, scale.MaxDiskBytes),
         };
     }
@@ -97,8 +98,8 @@ internal sealed record LoadShape
     {
         // List the kinds that fill a disk twice, so that they are picked more often.
         LoadKind[] kinds = [.. Enum.GetValues<LoadKind>(), LoadKind.Fill, LoadKind.LargeLease, LoadKind.Overwrite];
-        var writers = Enumerable.Repeat(Pick(random, kinds), Pick(random, 1, 2, 4)).ToImmutableArray();
-        return random.Below(3) == 0 ? writers.Add(Pick(random, kinds)) : writers;
+        var writers = Enumerable.Repeat(random.Pick(kinds), random.Pick(1, 2, 4)).ToImmutableArray();
+        return random.OneIn(3) ? writers.Add(random.Pick(kinds)) : writers;
     }
 
     private static int PickKeyBytes(SplitMix64 random, LoadScale scale) => random.Below(5) switch
@@ -124,9 +125,7 @@ internal sealed record LoadShape
     private static long PickLogUniform(SplitMix64 random, long min, long max)
     {
         var doublings = (long)Math.Ceiling(Math.Log2((double)max / min));
-        var lowest = min << (int)random.Below(doublings);
+        var lowest = min * random.PickPowerOfTwo(doublings);
         return lowest + random.Below(Math.Min(lowest, max - lowest + 1));
     }
-
-    private static T Pick<T>(SplitMix64 random, params T[] choices) => choices[random.Below(choices.Length)];
 }

@@ -21,7 +21,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
     private static readonly TimeSpan s_propagationDelay = TimeSpan.FromSeconds(7);
 
     /// <summary>The bytes per second that all writers together try to store.</summary>
-    private readonly double _rateBytes = 2 * PressureSettings.SegmentBytes << (int)context.Random.Below(RateDoublings);
+    private readonly double _rateBytes = 2 * PressureSettings.SegmentBytes * context.Random.PickPowerOfTwo(RateDoublings);
 
     private readonly List<(LoadGenerator Generator, LoadSender Sender, ProgramProcess Program)> _writers = [];
     private bool _isLoading = true;

@@ -3,6 +3,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Proofs.Loads;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Proofs.Pressure;
@@ -22,9 +23,9 @@ internal sealed class PastWatchers(PressureContext context)
 
     private readonly LoadChanges _committed = new(context.Cluster.Invariants.Committed);
 
-    public void Start() => context.After(context.Random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Start() => context.After(context.Random.Below(s_maxPause), () =>
     {
-        var node = context.Cluster.Nodes[(int)context.Random.Below(context.Cluster.Nodes.Count)];
+        var node = context.Random.Pick(context.Cluster.Nodes);
         if (node.IsRunning) Open(node);
         Start();
     });
@@ -36,8 +37,8 @@ internal sealed class PastWatchers(PressureContext context)
     {
         // Some watches start at the compacted revision, or just before it.
         var oldest = Math.Max(1, node.CompactedRevision - 1);
-        var from = oldest + context.Random.Below(context.Random.Below(3) == 0 ? 3 : node.Revision - oldest + 1);
-        var prefix = context.Random.Below(2) == 0 ? LoadKeys.Prefix : $"{LoadKeys.Prefix}0/{context.Random.Below(LoadKeys.Groups):x}/";
+        var from = oldest + context.Random.Below(context.Random.OneIn(3) ? 3 : node.Revision - oldest + 1);
+        var prefix = context.Random.OneIn(2) ? LoadKeys.Prefix : $"{LoadKeys.Prefix}0/{context.Random.Below(LoadKeys.Groups):x}/";
         var options = new WatchOptions(new(Encoding.UTF8.GetBytes(prefix), Encoding.UTF8.GetBytes(prefix + '~')));
         Read(node, node.Watches.Open(options, from, static () => { }), prefix, MaxReads);
     }
@@ -51,7 +52,7 @@ internal sealed class PastWatchers(PressureContext context)
             return;
         }
 
-        context.After(context.Random.Between(TimeSpan.Zero, s_maxReadPause), () =>
+        context.After(context.Random.Below(s_maxReadPause), () =>
         {
             if (node.IsRunning && node.Actors == actors) Read(node, watch, prefix, readsLeft - 1);
         });

@@ -32,7 +32,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     /// The member that gets the slow link and the corruption. If it gets either, it also gets the crashes, so that the other two remain a
     /// healthy majority.
     /// </summary>
-    private readonly SimulatedNode _victim = context.Cluster.Nodes[(int)context.Random.Below(context.Cluster.Nodes.Count)];
+    private readonly SimulatedNode _victim = context.Random.Pick(context.Cluster.Nodes);
 
     /// <summary>The member whose power has just been cut. It is set only until the crash, which follows at the same virtual time.</summary>
     private SimulatedNode? _unpowered;
@@ -66,7 +66,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     {
         if (_shape.Has(AdverseCondition.SlowUpkeepDisk)) SetMaintenanceLatency(s_slowMaintenance);
         if (_shape.Has(AdverseCondition.SlowLink))
-            _cluster.Network.SlowMember = (_victim.Id, PressureSettings.SegmentBytes << (int)context.Random.Below(3));
+            _cluster.Network.SlowMember = (_victim.Id, PressureSettings.SegmentBytes * context.Random.PickPowerOfTwo(3));
         if (_shape.Has(AdverseCondition.SharedDisk)) Schedule(ShareDisks);
         if (_shape.Has(AdverseCondition.Crashes)) Schedule(Crash);
         if (_shape.Has(AdverseCondition.IndexDamage)) Schedule(CorruptIndex);
@@ -130,9 +130,9 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
 
     private void ShareDisks()
     {
-        var leftBytes = s_freeBytesChoices[context.Random.Below(s_freeBytesChoices.Length)];
-        var one = _cluster.Nodes[(int)context.Random.Below(_cluster.Nodes.Count)];
-        foreach (var node in context.Random.Below(2) == 0 ? [one] : _cluster.Nodes)
+        var leftBytes = context.Random.Pick(s_freeBytesChoices);
+        var one = context.Random.Pick(_cluster.Nodes);
+        foreach (var node in context.Random.OneIn(2) ? [one] : _cluster.Nodes)
         {
             _sharedDiskNodes.Add(node);
             _cluster.FillDisk(node, Math.Min(leftBytes, node.Disk.GetFreeBytes("")));
@@ -162,7 +162,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     private void Crash()
     {
         var hasVictim = _shape.Has(AdverseCondition.SlowLink) || _shape.Has(AdverseCondition.IndexDamage);
-        var node = hasVictim ? _victim : _cluster.Nodes[(int)context.Random.Below(_cluster.Nodes.Count)];
+        var node = hasVictim ? _victim : context.Random.Pick(_cluster.Nodes);
         if (cutsAtDiskCalls) CrashAtDiskCall(node);
         else CrashNow(node);
     }
@@ -196,7 +196,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     {
         if (node == _unpowered || AreAllRunning)
         {
-            _cluster.Crash(node, (CrashMode)context.Random.Below(Enum.GetValues<CrashMode>().Length));
+            _cluster.Crash(node, context.Random.PickCrashMode());
             CrashedAt = context.Now;
             context.Count(PressureEvent.Crash);
             Sample();
@@ -231,7 +231,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
             return;
         }
 
-        var (path, length) = files[(int)context.Random.Below(files.Count)];
+        var (path, length) = context.Random.Pick(files);
         _cluster.TraceFault($"a bit of {path} flips on {_victim.Name}");
         _victim.Disk.FlipBit(path, context.Random.Below(length), (int)context.Random.Below(8));
         _victim.Values.RecordCorruption(path);

@@ -112,7 +112,7 @@ internal sealed class PressureRun
         Require(() => _writers.IsIdle && !_locks.IsAcquiring, "Liveness", "the writers wait for an answer");
 
         // Half of the runs wait for background maintenance here. The others start deleting while it still has a backlog.
-        if (_context.Random.Below(2) == 0) _diskChecks.CheckWhenIdle(within: s_maxLoadTime);
+        if (_context.Random.OneIn(2)) _diskChecks.CheckWhenIdle(within: s_maxLoadTime);
     }
 
     private bool IsFull() => Cluster.Now - _writers.FullSince >= s_fullTime;
@@ -133,7 +133,7 @@ internal sealed class PressureRun
 
     private void CleanUp()
     {
-        if (_context.Random.Below(2) == 0) _faults.End();
+        if (_context.Random.OneIn(2)) _faults.End();
         _writers.StartCleanUp();
         RunUntil(() => _writers.IsIdle, s_maxLoadTime);
         _faults.End();

@@ -1,5 +1,6 @@
 using ActorQuorum.Core;
 using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
@@ -22,7 +23,7 @@ internal sealed class DegradedMember(SimulatedCluster cluster, SimulatedNode nod
 
     public SimulatedNode Node => node;
 
-    public Degradation Degradation { get; } = choices[random.Below(choices.Length)];
+    public Degradation Degradation { get; } = random.Pick(choices);
 
     public bool HasStopped { get; private set; }
 

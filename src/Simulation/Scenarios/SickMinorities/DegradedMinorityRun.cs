@@ -82,8 +82,8 @@ internal sealed class DegradedMinorityRun
         Cluster.RunFor(_programs.Random.Between(s_maxRound, 3 * s_maxRound));
 
         // Some runs last more than a minute, because a node takes that long to notice that less of its disk is available to it.
-        var duration = TimeSpan.FromSeconds(_programs.Random.Below(6) == 0 ? 75 : 16);
-        var hasSecondFault = _programs.Random.Below(2) == 0;
+        var duration = TimeSpan.FromSeconds(_programs.Random.OneIn(6) ? 75 : 16);
+        var hasSecondFault = _programs.Random.OneIn(2);
         foreach (var member in _degraded) member.Begin(hasSecondFault ? duration + MaxOutage + s_secondFaultDuration : duration);
         RunFor(duration - s_pause);
         foreach (var member in _degraded) RequireDrained(member);
@@ -105,7 +105,7 @@ internal sealed class DegradedMinorityRun
 
         // The leader comes first, so it is among the degraded members in half of the runs.
         var degraded = voters.Skip((int)random.Below(2)).Take(voters.Count / 2).ToList();
-        if (random.Below(4) == 0)
+        if (random.OneIn(4))
         {
             var learner = Cluster.Add();
             Cluster.RunUntilEnded(Cluster.AttachLearners(leader, learner));
@@ -124,7 +124,7 @@ internal sealed class DegradedMinorityRun
     /// </summary>
     private async Task UseAsync(ProgramProcess program, QuorumStore store, TimeSpan maxOutage, bool holdsLock)
     {
-        var probe = new AvailabilityProbeClient(program.Name, store, program.Time, valueBytes: 16 << (int)_programs.Random.Below(8));
+        var probe = new AvailabilityProbeClient(program.Name, store, program.Time, valueBytes: 16 * _programs.Random.PickPowerOfTwo(8));
         await using var locks = probe.CreateLocks();
         await using var held = holdsLock ? await locks.AcquireAsync(program.Name) : null;
         var outage = TimeSpan.Zero;
@@ -148,7 +148,7 @@ internal sealed class DegradedMinorityRun
     {
         _shouldClientsStop = true;
         RunFor(MaxOutage);
-        var second = new DegradedMember(Cluster, healthy[(int)_programs.Random.Below(healthy.Count)], _programs.Random, s_secondFaults);
+        var second = new DegradedMember(Cluster, _programs.Random.Pick(healthy), _programs.Random, s_secondFaults);
         healthy.Remove(second.Node);
         _degraded.Add(second);
         second.Begin(_programs.Random.Between(s_secondFaultDuration / 2, 1.5 * s_secondFaultDuration));

@@ -50,7 +50,7 @@ internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
     /// <summary>Whether the program reaches the node or the other program with this name.</summary>
     public bool Reaches(string name) => simulation.Now >= CutUntil && !_isIsolated && (_side.Count == 0 || _side.Contains(name));
 
-    public TimeSpan NextLatency() => random.Between(TimeSpan.Zero, simulation.Now < SlowUntil ? MaxSlowLatency : s_maxLatency);
+    public TimeSpan NextLatency() => random.Below(simulation.Now < SlowUntil ? MaxSlowLatency : s_maxLatency);
 
     /// <summary>
     /// Limits the link to the nodes on the same side of the partition as the program. If no side lists the program, it reaches all nodes.

@@ -108,7 +108,7 @@ internal sealed class ClientRouter(SimulatedCluster cluster, ClientRouterKind ki
 
         // Like many balancers, this one uses all nodes while none is ready.
         var nodes = _ready!.Length > 0 || kind == ClientRouterKind.Proxy ? _ready : [.. cluster.Nodes];
-        return nodes.Length == 0 ? null : nodes[cluster.Servers.Random.Below(nodes.Length)];
+        return nodes.Length == 0 ? null : cluster.Servers.Random.Pick(nodes);
     }
 
     /// <summary>The load balancer's health check: finds the ready nodes, and schedules the next check.</summary>

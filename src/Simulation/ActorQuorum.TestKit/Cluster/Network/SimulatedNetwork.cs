@@ -178,7 +178,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// it abandoned an attempt, and reports an unknown outcome instead.
     /// </remarks>
     private void DuplicateLater((MemberId From, MemberId To) link, Forward forward) =>
-        simulation.After(MaxDuplicateDelay / (1 << (int)simulation.Random.Below(10)), () =>
+        simulation.After(MaxDuplicateDelay / simulation.Random.PickPowerOfTwo(10), () =>
         {
             if (_endpoints.TryGetValue(link.From, out var sender) && _endpoints.TryGetValue(link.To, out var receiver)
                 && receiver.Admits(sender) && IsCommitted(forward.Payload))

@@ -104,7 +104,7 @@ internal sealed class ProgramProcess
         public override void Post(SendOrPostCallback d, object? state)
         {
             if (program._host.Thread.CheckCurrent())
-                program.Process.After(program.Random.Between(TimeSpan.Zero, s_maxTaskDelay), () => d(state));
+                program.Process.After(program.Random.Below(s_maxTaskDelay), () => d(state));
         }
     }
 }

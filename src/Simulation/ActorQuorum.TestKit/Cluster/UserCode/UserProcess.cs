@@ -128,7 +128,7 @@ internal sealed class UserProcess
     /// <summary>Runs an action in a later step, after a small random delay.</summary>
     public void RunLater(Action action)
     {
-        if (Host.Thread.CheckCurrent()) Process.After(Host.Random.Between(TimeSpan.Zero, s_maxTaskDelay), action);
+        if (Host.Thread.CheckCurrent()) Process.After(Host.Random.Below(s_maxTaskDelay), action);
     }
 
     /// <summary>
