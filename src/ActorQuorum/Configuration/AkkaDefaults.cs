@@ -8,15 +8,5 @@ namespace ActorQuorum.Configuration;
 /// </summary>
 internal static class AkkaDefaults
 {
-    private const string Resource = "NodeSystem.conf";
-
-    public static Config Settings { get; } = ConfigurationFactory.ParseString(ReadResource());
-
-    private static string ReadResource()
-    {
-        using var stream = typeof(AkkaDefaults).Assembly.GetManifestResourceStream(Resource)
-            ?? throw new InvalidOperationException($"The embedded resource {Resource} is missing.");
-        using var reader = new StreamReader(stream);
-        return reader.ReadToEnd();
-    }
+    public static Config Settings { get; } = ConfigurationFactory.FromResource<NodeOptions>("NodeSystem.conf");
 }

@@ -58,7 +58,7 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
         return new(join.ClusterId, self, members) { IsJoining = true };
     }
 
-    private static ulong Hash(IEnumerable<string> parts)
+    public static ulong Hash(IEnumerable<string> parts)
     {
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', parts)));
 

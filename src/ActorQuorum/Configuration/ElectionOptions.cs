@@ -5,8 +5,6 @@ namespace ActorQuorum.Configuration;
 /// <summary>Settings for leader election.</summary>
 public sealed record ElectionOptions
 {
-    private readonly int _priority = Candidacy.DefaultPriority;
-
     /// <summary>The election protocol (<c>election.protocol</c>).</summary>
     public ElectionProtocol Protocol { get; init; } = ElectionProtocol.Raft;
 
@@ -25,11 +23,11 @@ public sealed record ElectionOptions
     /// <exception cref="ArgumentOutOfRangeException">The value is below 0 or above 100.</exception>
     public int Priority
     {
-        get => _priority;
-        init => _priority = value is >= 0 and <= Candidacy.MaxPriority
+        get;
+        init => field = value is >= 0 and <= Candidacy.MaxPriority
             ? value
             : throw new ArgumentOutOfRangeException(nameof(value), value, $"Election.Priority must be from 0 to {Candidacy.MaxPriority}.");
-    }
+    } = Candidacy.DefaultPriority;
 
     /// <summary>
     /// The settings of the broadcast election (<c>election.constant</c>), used only with <see cref="ElectionProtocol.Constant"/>.

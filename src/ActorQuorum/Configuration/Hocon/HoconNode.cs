@@ -9,7 +9,13 @@ internal abstract class HoconNode(Origin origin)
     public Origin Origin { get; } = origin;
 }
 
-internal sealed class LiteralNode(HoconScalar value) : HoconNode(value.Origin)
+/// <summary>
+/// A node whose type and keys are known, although its children may still be unresolved. <see cref="HoconResolver"/> reduces every other
+/// node to an outline first, which allows an object to refer to paths within itself.
+/// </summary>
+internal abstract class Outline(Origin origin) : HoconNode(origin);
+
+internal sealed class LiteralNode(HoconScalar value) : Outline(value.Origin)
 {
     public HoconScalar Value { get; } = value;
 }
@@ -20,7 +26,7 @@ internal sealed class WhitespaceNode(Origin origin, string text) : HoconNode(ori
     public string Text { get; } = text;
 }
 
-internal sealed class ArrayNode(Origin origin, IReadOnlyList<HoconNode> items) : HoconNode(origin)
+internal sealed class ArrayNode(Origin origin, IReadOnlyList<HoconNode> items) : Outline(origin)
 {
     public IReadOnlyList<HoconNode> Items { get; } = items;
 }
@@ -52,9 +58,18 @@ internal sealed class PreviousNode(Origin origin) : HoconNode(origin);
 internal sealed record Assignment(Origin KeyOrigin, HoconNode Value);
 
 /// <summary>An object that keeps every assignment to each key, in source order. The resolver merges them.</summary>
-internal sealed class ObjectNode(Origin origin) : HoconNode(origin)
+internal sealed class ObjectNode(Origin origin) : Outline(origin)
 {
     public OrderedDictionary<string, List<Assignment>> Fields { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Merges objects that are listed in source order, so the last object takes precedence.</summary>
+    public static ObjectNode Merge(IReadOnlyList<ObjectNode> objects)
+    {
+        if (objects is [var only]) return only;
+        var merged = new ObjectNode(objects[^1].Origin);
+        foreach (var each in objects) merged.Include(each);
+        return merged;
+    }
 
     public void Assign(ReadOnlySpan<string> path, Origin keyOrigin, HoconNode value)
     {

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
@@ -12,18 +10,10 @@ internal sealed record HoconPath(IReadOnlyList<string> Elements)
     public HoconPath Append(HoconPath suffix) => Elements.Count == 0 ? suffix : new([.. Elements, .. suffix.Elements]);
 
     /// <summary>Returns the path as written in a file, with quotes where they are needed.</summary>
-    public override string ToString()
-    {
-        var text = new StringBuilder();
-        foreach (var element in Elements)
-        {
-            if (text.Length > 0) text.Append('.');
-            if (NeedsNoQuotes(element)) text.Append(element);
-            else text.Append('"').Append(element.Replace("\"", "\\\"", StringComparison.Ordinal)).Append('"');
-        }
+    public override string ToString() => string.Join('.', Elements.Select(QuoteIfNeeded));
 
-        return text.ToString();
-    }
+    private static string QuoteIfNeeded(string element) =>
+        NeedsNoQuotes(element) ? element : '"' + element.Replace("\"", "\\\"", StringComparison.Ordinal) + '"';
 
     private static bool NeedsNoQuotes(string element) =>
         element.Length > 0 && element.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');

@@ -27,7 +27,7 @@ internal sealed partial class HoconResolver
         Outline? current = _root;
         foreach (var element in path.Elements)
         {
-            if (current is not ObjectOutline o || !o.Fields.TryGetValue(element, out var assignments)) return null;
+            if (current is not ObjectNode o || !o.Fields.TryGetValue(element, out var assignments)) return null;
 
             // For a self-reference such as a = ${a}, use only the assignments before the one that is being resolved.
             var count = IndexOfFirstResolving(assignments, assignments.Count);
@@ -38,10 +38,10 @@ internal sealed partial class HoconResolver
         return current;
     }
 
-    private ScalarOutline? FromEnvironment(SubstitutionNode substitution)
+    private LiteralNode? FromEnvironment(SubstitutionNode substitution)
     {
-        var value = _environment(string.Join('.', substitution.SourcePath.Elements));
-        return value is null ? null : new ScalarOutline(new HoconScalar(substitution.Origin, ScalarKind.String, value));
+        var value = environment(string.Join('.', substitution.SourcePath.Elements));
+        return value is null ? null : new LiteralNode(new HoconScalar(substitution.Origin, ScalarKind.String, value));
     }
 
     private static ConfigurationException Undefined(SubstitutionNode substitution) => substitution.Origin.Error(
@@ -54,30 +54,30 @@ internal sealed partial class HoconResolver
     /// <summary>Combines adjacent values. Returns null if all of them are undefined.</summary>
     private Outline? Concatenate(ConcatenationNode node, List<Assignment> assignments, int index)
     {
-        List<(HoconNode Node, Outline? Outline)> parts = [];
+        List<HoconNode> parts = [];
         foreach (var part in node.Parts)
         {
-            if (part is WhitespaceNode) parts.Add((part, null));
-            else if (Evaluate(part, assignments, index) is { } outline) parts.Add((part, outline));
+            if (part is WhitespaceNode) parts.Add(part);
+            else if (Evaluate(part, assignments, index) is { } outline) parts.Add(outline);
         }
 
-        var values = parts.Where(p => p.Outline is not null).Select(p => p.Outline!).ToList();
+        var values = parts.OfType<Outline>().ToList();
         if (values.Count == 0) return null;
-        if (values.TrueForAll(v => v is ObjectOutline)) return ObjectOutline.Merge([.. values.Cast<ObjectOutline>().Reverse()]);
-        if (values.TrueForAll(v => v is ArrayOutline))
-            return new ArrayOutline(node.Origin, [.. values.Cast<ArrayOutline>().SelectMany(a => a.Items)]);
-        if (!values.TrueForAll(v => v is ScalarOutline))
+        if (values.TrueForAll(v => v is ObjectNode)) return ObjectNode.Merge([.. values.Cast<ObjectNode>()]);
+        if (values.TrueForAll(v => v is ArrayNode))
+            return new ArrayNode(node.Origin, [.. values.Cast<ArrayNode>().SelectMany(a => a.Items)]);
+        if (!values.TrueForAll(v => v is LiteralNode))
             throw node.Origin.Error(
                 "strings, arrays and objects cannot be combined: put ',' or a new line between them, or quotes around the text.");
         return parts.Count == 1 ? values[0] : Join(node, parts);
     }
 
-    private ScalarOutline Join(ConcatenationNode node, List<(HoconNode Node, Outline? Outline)> parts)
+    private LiteralNode Join(ConcatenationNode node, List<HoconNode> parts)
     {
         var text = new StringBuilder();
-        foreach (var (part, outline) in parts)
+        foreach (var part in parts)
         {
-            text.Append(outline is ScalarOutline scalar ? scalar.Value.Text : ((WhitespaceNode)part).Text);
+            text.Append(part is LiteralNode scalar ? scalar.Value.Text : ((WhitespaceNode)part).Text);
             if (_concatenatedChars + text.Length > HoconLimits.ConcatenatedChars)
             {
                 throw node.Origin.Error(
@@ -87,6 +87,6 @@ internal sealed partial class HoconResolver
         }
 
         _concatenatedChars += text.Length;
-        return new ScalarOutline(new HoconScalar(node.Origin, ScalarKind.String, text.ToString()));
+        return new LiteralNode(new HoconScalar(node.Origin, ScalarKind.String, text.ToString()));
     }
 }

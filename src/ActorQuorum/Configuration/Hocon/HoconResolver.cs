@@ -15,10 +15,9 @@ namespace ActorQuorum.Configuration.Hocon;
 /// </list>
 /// A self-referential substitution resolves to the key's previous value, and is reported as a cycle if there is none.
 /// </remarks>
-internal sealed partial class HoconResolver
+internal sealed partial class HoconResolver(IReadOnlyList<ObjectNode> layers, Func<string, string?> environment)
 {
-    private readonly ObjectOutline _root;
-    private readonly Func<string, string?> _environment;
+    private readonly ObjectNode _root = ObjectNode.Merge(layers);
 
     /// <summary>The substitutions and concatenations that are being resolved.</summary>
     private readonly HashSet<HoconNode> _resolving = [];
@@ -32,15 +31,9 @@ internal sealed partial class HoconResolver
     private int _visitedValues;
     private long _concatenatedChars;
 
-    public HoconResolver(IReadOnlyList<ObjectNode> layers, Func<string, string?> environment)
-    {
-        _root = ObjectOutline.Merge([.. layers.Reverse().Select(layer => new ObjectOutline(layer.Origin, layer.Fields))]);
-        _environment = environment;
-    }
-
     public HoconObject Resolve() => Complete(_root);
 
-    private HoconObject Complete(ObjectOutline outline)
+    private HoconObject Complete(ObjectNode outline)
     {
         var fields = new OrderedDictionary<string, HoconField>(StringComparer.Ordinal);
         foreach (var (key, assignments) in outline.Fields)
@@ -58,7 +51,7 @@ internal sealed partial class HoconResolver
             throw TooLong(assignments[^1].Value);
         var (outline, from) = MergeAssignments(assignments, assignments.Count);
         if (outline is null) return null;
-        if (outline is ScalarOutline scalar) return scalar.Value;
+        if (outline is LiteralNode scalar) return scalar.Value;
 
         // Detect a value that contains itself, as in a = { b = ${a} }: the same substitution is then met again while its result is
         // completed.
@@ -72,12 +65,12 @@ internal sealed partial class HoconResolver
             }
         }
 
-        HoconValue value = outline is ArrayOutline array ? Complete(array) : Complete((ObjectOutline)outline);
+        HoconValue value = outline is ArrayNode array ? Complete(array) : Complete((ObjectNode)outline);
         _enclosing.ExceptWith(computedValues);
         return value;
     }
 
-    private HoconArray Complete(ArrayOutline outline)
+    private HoconArray Complete(ArrayNode outline)
     {
         List<HoconValue> items = [];
         foreach (var item in outline.Items)
@@ -95,18 +88,18 @@ internal sealed partial class HoconResolver
     /// </summary>
     private (Outline? Outline, int From) MergeAssignments(List<Assignment> assignments, int count)
     {
-        List<ObjectOutline>? objects = null;
+        Stack<ObjectNode>? objects = null;
         var from = count;
         while (--from >= 0)
         {
             var outline = Evaluate(assignments[from].Value, assignments, from);
             if (outline is null) continue;
-            if (outline is ObjectOutline o) (objects ??= []).Add(o);
+            if (outline is ObjectNode o) (objects ??= new()).Push(o);
             else if (objects is null) return (outline, from);
             else break;
         }
 
-        return (objects is null ? null : ObjectOutline.Merge(objects), from + 1);
+        return (objects is null ? null : ObjectNode.Merge([.. objects]), from + 1);
     }
 
     /// <summary>
@@ -122,13 +115,8 @@ internal sealed partial class HoconResolver
                 + "because they multiply each other; use fewer.");
         }
 
-        switch (node)
-        {
-            case LiteralNode literal: return new ScalarOutline(literal.Value);
-            case ArrayNode array: return new ArrayOutline(array.Origin, array.Items);
-            case ObjectNode o: return new ObjectOutline(o.Origin, o.Fields);
-            case PreviousNode: return MergeAssignments(assignments, IndexOfFirstResolving(assignments, index)).Outline;
-        }
+        if (node is Outline known) return known;
+        if (node is PreviousNode) return MergeAssignments(assignments, IndexOfFirstResolving(assignments, index)).Outline;
 
         if (_resolving.Count >= HoconLimits.SubstitutionDepth || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw TooLong(node);

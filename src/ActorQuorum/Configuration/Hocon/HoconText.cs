@@ -1,6 +1,3 @@
-using System.Globalization;
-using System.Text;
-
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
@@ -9,63 +6,22 @@ namespace ActorQuorum.Configuration.Hocon;
 /// </summary>
 internal static class HoconText
 {
-    public static string Render(HoconValue value)
+    public static string Render(HoconValue value) => value switch
     {
-        var text = new StringBuilder();
-        Write(text, value);
-        return text.ToString();
-    }
+        HoconObject section => "{\n" + string.Concat(section.Fields.Select(RenderField)) + "}",
+        HoconArray array => "[" + string.Join(", ", array.Items.Select(Render)) + "]",
+        HoconScalar scalar => scalar.Kind == ScalarKind.String ? Quote(scalar.Text) : scalar.Text,
+        _ => throw new ArgumentException($"{value.Describe()} is not a value."),
+    };
 
-    private static void Write(StringBuilder text, HoconValue value)
+    private static string RenderField(KeyValuePair<string, HoconField> pair) => Quote(pair.Key) + ": " + Render(pair.Value.Value) + "\n";
+
+    private static string Quote(string text) => '"' + string.Concat(text.Select(Escape)) + '"';
+
+    private static string Escape(char c) => c switch
     {
-        switch (value)
-        {
-            case HoconObject o: WriteObject(text, o); break;
-            case HoconArray a: WriteArray(text, a); break;
-            case HoconScalar { Kind: ScalarKind.String } s: WriteString(text, s.Text); break;
-            case HoconScalar s: text.Append(s.Text); break;
-            default: throw new ArgumentException($"{value.Describe()} is not a value.");
-        }
-    }
-
-    private static void WriteObject(StringBuilder text, HoconObject o)
-    {
-        text.Append("{\n");
-        foreach (var (key, field) in o.Fields)
-        {
-            WriteString(text, key);
-            text.Append(": ");
-            Write(text, field.Value);
-            text.Append('\n');
-        }
-
-        text.Append('}');
-    }
-
-    private static void WriteArray(StringBuilder text, HoconArray a)
-    {
-        text.Append('[');
-        var separator = "";
-        foreach (var item in a.Items)
-        {
-            text.Append(separator);
-            Write(text, item);
-            separator = ", ";
-        }
-
-        text.Append(']');
-    }
-
-    private static void WriteString(StringBuilder text, string value)
-    {
-        text.Append('"');
-        foreach (var c in value)
-        {
-            if (c is '"' or '\\') text.Append('\\').Append(c);
-            else if (char.IsControl(c)) text.Append("\\u").Append(((int)c).ToString("x4", CultureInfo.InvariantCulture));
-            else text.Append(c);
-        }
-
-        text.Append('"');
-    }
+        '"' or '\\' => "\\" + c,
+        _ when char.IsControl(c) => $"\\u{(int)c:x4}",
+        _ => c.ToString(),
+    };
 }

@@ -15,7 +15,23 @@ internal static class HoconUnits
         (TimeSpan.TicksPerDay, "d day days"));
 
     private static readonly Dictionary<string, decimal> BytesPerUnit = Units(
-        [(1, "B b byte bytes"), .. PowersOfTen(), .. PowersOfTwo()]);
+        (1, "B b byte bytes"),
+        (1e3m, "kB kilobyte kilobytes"),
+        (1e6m, "MB megabyte megabytes"),
+        (1e9m, "GB gigabyte gigabytes"),
+        (1e12m, "TB terabyte terabytes"),
+        (1e15m, "PB petabyte petabytes"),
+        (1e18m, "EB exabyte exabytes"),
+        (1e21m, "ZB zettabyte zettabytes"),
+        (1e24m, "YB yottabyte yottabytes"),
+        (1L << 10, "K k Ki KiB kibibyte kibibytes"),
+        (1L << 20, "M m Mi MiB mebibyte mebibytes"),
+        (1L << 30, "G g Gi GiB gibibyte gibibytes"),
+        (1L << 40, "T t Ti TiB tebibyte tebibytes"),
+        (1L << 50, "P p Pi PiB pebibyte pebibytes"),
+        (1L << 60, "E e Ei EiB exbibyte exbibytes"),
+        ((decimal)(Int128.One << 70), "Z z Zi ZiB zebibyte zebibytes"),
+        ((decimal)(Int128.One << 80), "Y y Yi YiB yobibyte yobibytes"));
 
     /// <summary>
     /// Parses a duration. The default unit is milliseconds. Returns false if the text is invalid or overflows <see cref="TimeSpan"/>.
@@ -53,30 +69,6 @@ internal static class HoconUnits
         catch (OverflowException)
         {
             return false;
-        }
-    }
-
-    private static IEnumerable<(decimal Factor, string Names)> PowersOfTen()
-    {
-        var factor = 1m;
-        foreach (var prefix in (string[])["kilo", "mega", "giga", "tera", "peta", "exa", "zetta", "yotta"])
-        {
-            factor *= 1000;
-            // Only the kilo prefix is lowercase: kB, MB, GB.
-            var letter = factor == 1000 ? 'k' : char.ToUpperInvariant(prefix[0]);
-            yield return (factor, $"{letter}B {prefix}byte {prefix}bytes");
-        }
-    }
-
-    private static IEnumerable<(decimal Factor, string Names)> PowersOfTwo()
-    {
-        var factor = 1m;
-        foreach (var name in (string[])["Kibi", "Mebi", "Gibi", "Tebi", "Pebi", "Exbi", "Zebi", "Yobi"])
-        {
-            factor *= 1024;
-            var letter = name[0];
-            var word = name.ToLowerInvariant() + "byte";
-            yield return (factor, $"{letter} {char.ToLowerInvariant(letter)} {letter}i {letter}iB {word} {word}s");
         }
     }
 

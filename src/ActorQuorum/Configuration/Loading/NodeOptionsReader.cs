@@ -82,7 +82,7 @@ public static class NodeOptionsReader
         {
             Name = name,
             DataDirectory = ReadDataDirectory(settings, root.Section("node"), nodeName),
-            Storage = SettingsReader.ReadStorageKind(storage),
+            Storage = storage.Choice<StorageKind>("kind"),
             ClusterName = ReadClusterName(cluster),
             Members = members,
             ReportsClientAddress = members.Any(member => member.ClientAddress.Length == 0),
@@ -101,7 +101,7 @@ public static class NodeOptionsReader
             Snapshot = SettingsReader.ReadSnapshot(root.Section("snapshot"), root.Section("limits")),
             Compaction = SettingsReader.ReadCompaction(root.Section("compaction")),
             Backup = SettingsReader.ReadBackup(root.Section("backup")),
-            Runtime = SettingsReader.ReadRuntime(root),
+            Runtime = root.Choice<NodeRuntime>("runtime"),
             Akka = akka,
             Metrics = SettingsReader.ReadMetrics(root.Section("metrics")),
             Server = server,

@@ -10,37 +10,17 @@ namespace ActorQuorum.Configuration.Reading;
 /// </summary>
 internal static class BroadcastElectionReader
 {
-    private static readonly Dictionary<string, ElectionProtocol> Protocols = new(StringComparer.OrdinalIgnoreCase)
-    {
-        ["raft"] = ElectionProtocol.Raft,
-        ["constant"] = ElectionProtocol.Constant,
-    };
-
-    private static readonly Dictionary<string, VotingMetric> Metrics = new(StringComparer.OrdinalIgnoreCase)
-    {
-        ["birth-time"] = VotingMetric.BirthTime,
-        ["port"] = VotingMetric.Port,
-    };
-
-    private static readonly Dictionary<string, OnMinority> MinorityActions = new(StringComparer.OrdinalIgnoreCase)
-    {
-        ["exit"] = OnMinority.Exit,
-        ["wait"] = OnMinority.Wait,
-    };
-
-    public static ElectionProtocol ReadProtocol(SettingsSection election) => election.Choice("protocol", Protocols);
-
     public static VotingElectionOptions Read(SettingsSection section)
     {
         var options = new VotingElectionOptions
         {
-            Metric = section.Choice("metric", Metrics),
+            Metric = section.Choice<VotingMetric>("metric"),
             Heartbeat = section.Duration("heartbeat", TimeSpan.FromMilliseconds(5), TimeSpan.FromSeconds(10)),
             Settle = section.Duration("settle", TimeSpan.FromMilliseconds(5), TimeSpan.FromMinutes(1)),
             DiscoveryWindow = section.Duration("discovery-window", TimeSpan.Zero, TimeSpan.FromMinutes(10)),
             StopActing = section.Duration("stop-acting", TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(1)),
             Lost = section.Duration("lost", TimeSpan.FromMilliseconds(20), TimeSpan.FromMinutes(2)),
-            OnMinority = section.Choice("on-minority", MinorityActions),
+            OnMinority = section.Choice<OnMinority>("on-minority"),
         };
         if (options.StopActing < options.Heartbeat * 2)
         {

@@ -22,17 +22,11 @@ internal static class LoggingReader
         ["none"] = LogLevel.None,
     };
 
-    private static readonly Dictionary<string, LogFormat> Formats = new(StringComparer.OrdinalIgnoreCase)
-    {
-        ["text"] = LogFormat.Text,
-        ["json"] = LogFormat.Json,
-    };
-
     public static LoggingOptions Read(SettingsSection section) => new()
     {
         Level = section.Choice("level", Levels),
         Levels = ReadLevels(section.Section("levels")),
-        ConsoleFormat = section.Section("console").Choice("format", Formats),
+        ConsoleFormat = section.Section("console").Choice<LogFormat>("format"),
         File = ReadFile(section),
     };
 
@@ -72,7 +66,7 @@ internal static class LoggingReader
         return file.OptionalPath("path") is not { } filePath ? null : new LogFileOptions
         {
             Path = filePath,
-            Format = file.Choice("format", Formats),
+            Format = file.Choice<LogFormat>("format"),
             SizeLimitBytes = file.Size("size-limit", 64 * KiB, 16 * GiB),
             Keep = file.Count("keep", 1, 10_000),
         };

@@ -8,13 +8,6 @@ namespace ActorQuorum.Configuration.Reading;
 /// </summary>
 internal static class ServerTlsReader
 {
-    private static readonly Dictionary<string, ClientCertificates> Modes = new(StringComparer.OrdinalIgnoreCase)
-    {
-        ["off"] = ClientCertificates.Off,
-        ["optional"] = ClientCertificates.Optional,
-        ["required"] = ClientCertificates.Required,
-    };
-
     /// <summary>The keys that restrict which client certificates are accepted.</summary>
     private static readonly string[] s_clientRules = ["revocation-list", "allowed-common-names", "allowed-hostnames"];
 
@@ -23,7 +16,7 @@ internal static class ServerTlsReader
     /// <summary>Returns null if the client address does not use TLS.</summary>
     public static ServerTlsOptions? Read(SettingsSection section)
     {
-        var mode = section.Choice("client-certificates", Modes);
+        var mode = section.Choice<ClientCertificates>("client-certificates");
         var allowsPlain = section.Flag("allow-plain");
         var (certificate, authority) = (section.OptionalPath("certificate"), section.OptionalPath("authority"));
         var clientRule = s_clientRules.FirstOrDefault(key => section.Texts(key).Count > 0);

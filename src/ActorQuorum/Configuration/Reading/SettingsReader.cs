@@ -14,20 +14,8 @@ internal static class SettingsReader
     private const long GiB = 1L << 30;
     private const long TiB = 1L << 40;
 
-    private static readonly Dictionary<string, StorageKind> StorageKinds = new(StringComparer.OrdinalIgnoreCase)
-    {
-        ["disk"] = StorageKind.Disk,
-        ["memory"] = StorageKind.Memory,
-    };
-
     /// <summary>The names of the runtimes, for the configuration and the command line.</summary>
-    public static IReadOnlyDictionary<string, NodeRuntime> Runtimes { get; } =
-        new Dictionary<string, NodeRuntime>(StringComparer.OrdinalIgnoreCase)
-        {
-            ["loop"] = NodeRuntime.Loop,
-            ["pool"] = NodeRuntime.Pool,
-            ["threads"] = NodeRuntime.Threads,
-        };
+    public static IReadOnlyDictionary<string, NodeRuntime> Runtimes { get; } = SettingsSection.GetChoices<NodeRuntime>();
 
     /// <summary>Returns the <c>storage</c> section. <c>storage = memory</c> is shorthand for <c>storage.kind = memory</c>.</summary>
     public static SettingsSection StorageSection(SettingsSection root, Origin start)
@@ -49,8 +37,6 @@ internal static class SettingsReader
 
         return root.Section("storage");
     }
-
-    public static StorageKind ReadStorageKind(SettingsSection storage) => storage.Choice("kind", StorageKinds);
 
     public static StorageOptions ReadLog(SettingsSection storage) => new()
     {
@@ -80,7 +66,7 @@ internal static class SettingsReader
 
         return new ElectionOptions
         {
-            Protocol = BroadcastElectionReader.ReadProtocol(section),
+            Protocol = section.Choice<ElectionProtocol>("protocol"),
             Heartbeat = heartbeat,
             Timeout = timeout,
             Priority = section.Count("priority", 0, Candidacy.MaxPriority),
@@ -167,8 +153,6 @@ internal static class SettingsReader
             ? throw section.Error("command", "has no effect without a directory: set backup.directory.")
             : backup;
     }
-
-    public static NodeRuntime ReadRuntime(SettingsSection root) => root.Choice("runtime", Runtimes);
 
     public static RoleOptions ReadRoles(SettingsSection section) => new()
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Configuration.Reading;
@@ -128,6 +129,12 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
             ? choice
             : throw Error(key, $"must be one of {string.Join(", ", choices.Keys)}, but is \"{text}\".");
     }
+
+    /// <summary>Reads an enum value by its name in kebab case, for example <c>birth-time</c> for <c>BirthTime</c>.</summary>
+    public T Choice<T>(string key) where T : struct, Enum => Choice(key, GetChoices<T>());
+
+    public static Dictionary<string, T> GetChoices<T>() where T : struct, Enum => Enum.GetValues<T>()
+        .ToDictionary(value => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString()), StringComparer.OrdinalIgnoreCase);
 
     public bool Flag(string key) => Choice(key, Flags);
 
