@@ -1,4 +1,3 @@
-using System.Text;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
@@ -117,10 +116,7 @@ internal static class PeerMessageValidator
     public static string Sanitize(string text)
     {
         var truncated = text.Length > MaxLoggedCharacters ? text[..MaxLoggedCharacters] + "…" : text;
-        var clean = new StringBuilder(truncated.Length);
-        foreach (var character in truncated.EnumerateRunes())
-            clean.Append(PeerContact.IsUnsafeInLog(character) ? "?" : character.ToString());
-        return clean.ToString();
+        return string.Concat(truncated.EnumerateRunes().Select(rune => PeerContact.IsUnsafeInLog(rune) ? "?" : rune.ToString()));
     }
 
     /// <summary>Returns the sender's name and address if the message contains them, otherwise its id.</summary>

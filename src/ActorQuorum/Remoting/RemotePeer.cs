@@ -18,9 +18,6 @@ internal sealed class RemotePeer
     private readonly RemoteReceiver _node;
     private readonly PeerOptions _self;
     private volatile Headers _headers;
-    private volatile int _supportedLevel;
-    private bool _isConnected;
-    private ulong _process;
 
     /// <summary>Resolves the member's actors. This relies on all members using the same actor system name.</summary>
     /// <exception cref="ArgumentException">The address is not host:port.</exception>
@@ -53,28 +50,20 @@ internal sealed class RemotePeer
     /// <summary>Whether the peer connected as an unknown node, and has not been registered as a member yet.</summary>
     public bool IsUnknown { get; set; }
 
-    public bool IsConnected
-    {
-        get => Volatile.Read(ref _isConnected);
-        set => Volatile.Write(ref _isConnected, value);
-    }
+    public volatile bool IsConnected;
 
     /// <summary>The random id of the member's process. Zero if no message has arrived since the connection was last lost.</summary>
     public ulong Process
     {
-        get => Volatile.Read(ref _process);
-        set => Volatile.Write(ref _process, value);
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
     }
 
     /// <summary>
     /// The highest feature level that the member supports, according to its last message. Zero if no message has arrived since the
     /// connection was last lost.
     /// </summary>
-    public int SupportedLevel
-    {
-        get => _supportedLevel;
-        set => _supportedLevel = value;
-    }
+    public volatile int SupportedLevel;
 
     /// <inheritdoc cref="IPeers.TakesBackups"/>
     public bool? TakesBackups { get; set; }

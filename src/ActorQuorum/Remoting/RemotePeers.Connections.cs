@@ -1,6 +1,5 @@
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;
 using Akka.Remote;
 using Microsoft.Extensions.Logging;
@@ -140,7 +139,7 @@ internal sealed partial class RemotePeers
     private void OnConnected(RemotePeer peer)
     {
         peer.IsConnected = true;
-        var resolved = PeerSocketRegistry.Get(_system).FindResolved(peer.Address) is { } address ? $" ({address})" : "";
+        var resolved = Registry.FindResolved(peer.Address) is { } address ? $" ({address})" : "";
         if ((peer.LoggedAsConnected == true && peer.LoggedDetail == resolved) || _isStopped) return;
         (peer.LoggedAsConnected, peer.LoggedDetail) = (true, resolved);
         _logger.LogInformation("Connected to member {Peer} at {Address}.", peer.Name, Format(peer.Address) + resolved);

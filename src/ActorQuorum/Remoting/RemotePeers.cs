@@ -60,9 +60,11 @@ internal sealed partial class RemotePeers : IPeers
 
     public int PeerCount => _peers.Count;
 
-    public PortTls? Tls => PeerSocketRegistry.Get(_system).Tls;
+    public PortTls? Tls => Registry.Tls;
 
-    public bool IsReceivingSlowly => PeerSocketRegistry.Get(_system).IsSlowFrameArriving;
+    public bool IsReceivingSlowly => Registry.IsSlowFrameArriving;
+
+    private PeerSocketRegistry Registry => PeerSocketRegistry.Get(_system);
 
     /// <summary>Starts accepting messages. The node's actors must already exist.</summary>
     /// <param name="node">The NodeActor. Receives <see cref="PeerLost"/> and <see cref="UnknownPeerConnected"/>.</param>
@@ -121,11 +123,11 @@ internal sealed partial class RemotePeers : IPeers
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => _peers.TryGetValue(member, out var peer)
-        ? new(member, peer.IsConnected) { Announcement = PeerSocketRegistry.Get(_system).FindAnnouncement(peer.Address) }
+        ? new(member, peer.IsConnected) { Announcement = Registry.FindAnnouncement(peer.Address) }
         : new(member, IsConnected: false);
 
     public Task<MembershipAnnouncement?> ProbeAsync(MemberContact node) =>
-        PeerSocketRegistry.Get(_system).IsInUse && HostAndPort.TryParse(node.PeerAddress) is { } address
+        Registry.IsInUse && HostAndPort.TryParse(node.PeerAddress) is { } address
             ? Task.Run(() => PeerProbe.AskAsync(address.OrLoopback(), Tls?.Loaded))
             : Task.FromResult<MembershipAnnouncement?>(null);
 
@@ -139,10 +141,10 @@ internal sealed partial class RemotePeers : IPeers
     public PeerTraffic? GetTraffic(MemberId member) => _peers.TryGetValue(member, out var peer) ? peer.Traffic : null;
 
     public PeerQueue MeasureQueue(MemberId member) =>
-        _peers.TryGetValue(member, out var peer) ? PeerSocketRegistry.Get(_system).MeasureQueue(peer.Address) : default;
+        _peers.TryGetValue(member, out var peer) ? Registry.MeasureQueue(peer.Address) : default;
 
     public TimeSpan? GetReceiptAge(MemberId member) =>
-        _peers.TryGetValue(member, out var peer) ? PeerSocketRegistry.Get(_system).GetReceiptAge(peer.Address) : null;
+        _peers.TryGetValue(member, out var peer) ? Registry.GetReceiptAge(peer.Address) : null;
 
     /// <summary>Registers a member. Returns true if it was unknown or its address has changed.</summary>
     private bool Add(MemberId member, PeerAddress address)

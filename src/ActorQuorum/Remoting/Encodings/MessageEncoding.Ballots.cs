@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Remoting.Messages;
-using Google.Protobuf.Collections;
 
 namespace ActorQuorum.Remoting.Encodings;
 
@@ -121,7 +120,7 @@ internal static partial class MessageEncoding
     private static ContactList FromWire(Wire.ContactList m, in MessageHeader header)
     {
         CheckCount(m.Contacts.Count);
-        return new ContactList(header.From, header.To, Members(m.Contacts));
+        return new ContactList(header.From, header.To, [.. m.Contacts.Select(FromWire)]);
     }
 
     private static Goodbye FromWire(Wire.Goodbye m, in MessageHeader header) =>
@@ -147,8 +146,6 @@ internal static partial class MessageEncoding
             ? throw new MalformedMessageException($"it contains an invalid member: {error}")
             : member;
     }
-
-    private static ImmutableArray<VotingMember> Members(RepeatedField<Wire.Contact> contacts) => [.. contacts.Select(FromWire)];
 
     private static VotingEpoch Epoch(ulong foundedMs, ulong salt, ulong counter) =>
         new(new FormationId(Number(foundedMs), salt), Number(counter));

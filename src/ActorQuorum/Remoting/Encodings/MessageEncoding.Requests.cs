@@ -97,40 +97,14 @@ internal static partial class MessageEncoding
         return new ProcessorsReply(Number(m.Number), [.. m.Names]);
     }
 
-    /// <summary>Maps each error explicitly, because the two enums have different numeric values.</summary>
-    private static Wire.ForwardError ToWire(QuorumError error) => error switch
-    {
-        QuorumError.NoLeader => Wire.ForwardError.NoLeader,
-        QuorumError.TimedOut => Wire.ForwardError.TimedOut,
-        QuorumError.OutcomeUnknown => Wire.ForwardError.OutcomeUnknown,
-        QuorumError.Overloaded => Wire.ForwardError.Overloaded,
-        QuorumError.TooLarge => Wire.ForwardError.TooLarge,
-        QuorumError.NoSpace => Wire.ForwardError.NoSpace,
-        QuorumError.Stopped => Wire.ForwardError.Stopped,
-        QuorumError.LeaderUnreachable => Wire.ForwardError.LeaderUnreachable,
-        QuorumError.NotAMember => Wire.ForwardError.NotAMember,
-        QuorumError.ChangeInProgress => Wire.ForwardError.ChangeInProgress,
-        QuorumError.AlreadyAMember => Wire.ForwardError.AlreadyAMember,
-        QuorumError.NoSuchMember => Wire.ForwardError.NoSuchMember,
-        QuorumError.NotALearner => Wire.ForwardError.NotALearner,
-        QuorumError.LearnerBehind => Wire.ForwardError.LearnerBehind,
-        QuorumError.TooFewVoters => Wire.ForwardError.TooFewVoters,
-        QuorumError.TooManyMembers => Wire.ForwardError.TooManyMembers,
-        QuorumError.UnknownProcessor => Wire.ForwardError.UnknownProcessor,
-        QuorumError.ProcessorFailed => Wire.ForwardError.ProcessorFailed,
-        QuorumError.Refused => Wire.ForwardError.Refused,
-        QuorumError.UpgradeNeeded => Wire.ForwardError.UpgradeNeeded,
-        _ => throw new ArgumentOutOfRangeException(nameof(error), error, "This error has no wire representation."),
-    };
+    /// <summary>Maps an error by its name, because the two enums have different numeric values.</summary>
+    private static Wire.ForwardError ToWire(QuorumError error) => Enum.Parse<Wire.ForwardError>(Enum.GetName(error)!);
 
     private static QuorumError? FromWire(Wire.ForwardError error)
     {
         if (error == Wire.ForwardError.None) return null;
-        foreach (var candidate in s_errors)
-            if (ToWire(candidate) == error)
-                return candidate;
-        throw new MalformedMessageException($"the error {(int)error} is unknown");
+        return Enum.TryParse<QuorumError>(Enum.GetName(error), out var known)
+            ? known
+            : throw new MalformedMessageException($"the error {(int)error} is unknown");
     }
-
-    private static readonly QuorumError[] s_errors = Enum.GetValues<QuorumError>();
 }

@@ -1,4 +1,3 @@
-using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using Google.Protobuf;
 
@@ -58,7 +57,7 @@ internal static partial class MessageEncoding
     };
 
     private static IndexRangeRequest FromWire(Wire.IndexRangeRequest m) =>
-        new(Number(m.Number), m.From.Memory, Saturate(m.FromRevision), m.To.Memory, Number(m.Revision))
+        new(Number(m.Number), m.From.Memory, long.CreateSaturating(m.FromRevision), m.To.Memory, Number(m.Revision))
         {
             MaxCompacted = Number(m.MaxCompactedAndOne) - 1, MaxJournalsCompacted = Number(m.MaxJournalsCompactedAndOne) - 1,
         };
@@ -68,15 +67,8 @@ internal static partial class MessageEncoding
     private static RangeVersion FromWire(Wire.RangeVersion m) =>
         new(m.Key.Memory, Number(m.Revision), Number(m.CreateRevision), Number(m.Version), m.Lease, m.Value.Memory);
 
-    private static WriteRateLimits FromWire(Wire.WritePace m) => new(Math.Max(1, Saturate(m.WriteBytes)), Saturate(m.DeleteBytes));
-
-    private static long Saturate(ulong number) => long.CreateSaturating(number);
-
-    /// <summary>Limits the number of versions before parsing. The message has two other fields, which count too.</summary>
-    private static ReadOnlySpan<byte> CheckVersionCount(ReadOnlySpan<byte> message) =>
-        WireReader.ExceedsFieldCount(message, IndexRangeReply.MaxVersions + 2)
-            ? throw new MalformedMessageException($"it has more than {IndexRangeReply.MaxVersions} versions")
-            : message;
+    private static WriteRateLimits FromWire(Wire.WritePace m) =>
+        new(Math.Max(1, long.CreateSaturating(m.WriteBytes)), long.CreateSaturating(m.DeleteBytes));
 
     private static SnapshotBase FromWire(Wire.SnapshotBase m) => new(Number(m.Index), Number(m.Revision));
 
@@ -86,10 +78,4 @@ internal static partial class MessageEncoding
 
     private static ValueReply FromWire(Wire.ValueReply m) =>
         new(Number(m.Number), [.. m.Pieces.Select(piece => new ValuePiece(piece.Bytes.Memory, piece.IsCompacted))]);
-
-    /// <summary>Limits the number of values before parsing. The message has one other field, which counts too.</summary>
-    private static ReadOnlySpan<byte> CheckValueCount(ReadOnlySpan<byte> message) =>
-        WireReader.ExceedsFieldCount(message, ValueMessage.MaxValues + 1)
-            ? throw new MalformedMessageException($"it has more than {ValueMessage.MaxValues} values")
-            : message;
 }

@@ -194,15 +194,15 @@ internal static partial class MessageEncoding
         "SO" => FromWire(Parse(Wire.SnapshotOffer.Parser, body)),
         "SC" => FromWire(Parse(Wire.SnapshotChunk.Parser, body)),
         "SP" => FromWire(Parse(Wire.SnapshotProgress.Parser, body)),
-        "VW" => FromWire(Parse(Wire.ValueRequest.Parser, CheckValueCount(body))),
-        "VT" => FromWire(Parse(Wire.ValueReply.Parser, CheckValueCount(body))),
+        "VW" => FromWire(Parse(Wire.ValueRequest.Parser, Limit(body, ValueMessage.MaxValues, "values", otherFields: 1))),
+        "VT" => FromWire(Parse(Wire.ValueReply.Parser, Limit(body, ValueMessage.MaxValues, "values", otherFields: 1))),
         "SN" => new SnapshotWanted(Number(Parse(Wire.SnapshotWanted.Parser, body).Index)),
         "BW" => new SnapshotBaseWanted(),
         "BS" => FromWire(Parse(Wire.SnapshotBase.Parser, body)),
         "IW" => FromWire(Parse(Wire.IndexRangeRequest.Parser, body)),
-        "IT" => FromWire(Parse(Wire.IndexRangeReply.Parser, CheckVersionCount(body))),
+        "IT" => FromWire(Parse(Wire.IndexRangeReply.Parser, Limit(body, IndexRangeReply.MaxVersions, "versions", otherFields: 2))),
         "WP" => FromWire(Parse(Wire.WritePace.Parser, body)),
-        "BA" => FromWire(Parse(Wire.Ballot.Parser, CheckFieldCount(body)), header),
+        "BA" => FromWire(Parse(Wire.Ballot.Parser, Limit(body, BallotFieldLimit, "fields")), header),
         "HI" => Greeting.Instance,
         _ => throw new MalformedMessageException("its kind is unknown; run the same release on all members"),
     };
@@ -297,12 +297,12 @@ internal static partial class MessageEncoding
     }
 
     /// <summary>
-    /// Limits the fields of a broadcast election message before parsing, because repeating a oneof field makes the generated parser copy
-    /// its content each time.
+    /// Limits a message's fields before parsing, because the generated parser allocates for each repeated field, and copies the content of
+    /// a oneof field each time that field is repeated. The message may have <paramref name="otherFields"/> besides the counted items.
     /// </summary>
-    private static ReadOnlySpan<byte> CheckFieldCount(ReadOnlySpan<byte> message) =>
-        WireReader.ExceedsFieldCount(message, BallotFieldLimit)
-            ? throw new MalformedMessageException($"it has more than {BallotFieldLimit} fields")
+    private static ReadOnlySpan<byte> Limit(ReadOnlySpan<byte> message, int maxCount, string items, int otherFields = 0) =>
+        WireReader.ExceedsFieldCount(message, maxCount + otherFields)
+            ? throw new MalformedMessageException($"it has more than {maxCount} {items}")
             : message;
 
     /// <summary>Converts a received counter, and rejects one that is out of range.</summary>

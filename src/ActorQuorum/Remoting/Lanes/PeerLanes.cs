@@ -20,12 +20,10 @@ internal sealed class PeerLanes : IExtension
 {
     private static readonly string[] s_logSettings = ["log-sent-messages", "log-received-messages", "log-frame-size-exceeding"];
 
-    private volatile Func<ReceivedFrame, bool>? _receiver;
-
     public bool AreEnabled { get; set; }
 
     /// <summary>Delivers a received frame, or returns false to leave it to Akka.Remote.</summary>
-    public Func<ReceivedFrame, bool>? Receiver { get => _receiver; set => _receiver = value; }
+    public volatile Func<ReceivedFrame, bool>? Receiver;
 
     /// <summary>
     /// Enables the lanes for a transport that supports them. They stay off if a transport adapter or Akka's message logging must see the
@@ -45,7 +43,7 @@ internal sealed class PeerLanes : IExtension
 
     /// <summary>Passes a peer message to its actor. Returns false if the transport must give the frame to Akka.Remote.</summary>
     public bool TryDeliver(ReadOnlyMemory<byte> frame) =>
-        AreEnabled && _receiver is { } receiver && RemoteFrame.TryRead(frame, out var received) && receiver(received);
+        AreEnabled && Receiver is { } receiver && RemoteFrame.TryRead(frame, out var received) && receiver(received);
 
     private static bool IsOnlyTransport(Config system, Type transport) =>
         system.GetStringList("akka.remote.enabled-transports") is [var only]
