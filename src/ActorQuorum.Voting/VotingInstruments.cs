@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.Text.Json;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Voting.Actors;
 using ActorQuorum.Voting.Discovery;
@@ -38,19 +39,8 @@ internal sealed class VotingInstruments : IDisposable
     public void Dispose() => _meter.Dispose();
 
     private static IEnumerable<Measurement<long>> MeasureDatagrams(DiscoveryCounters counters) =>
-        Enum.GetValues<AnnouncementVerdict>().Select(verdict => new Measurement<long>(
-            counters.Received(verdict), new KeyValuePair<string, object?>("verdict", ToTagValue(verdict))));
-
-    private static string ToTagValue(AnnouncementVerdict verdict) => verdict switch
-    {
-        AnnouncementVerdict.Taken => "taken",
-        AnnouncementVerdict.Own => "own",
-        AnnouncementVerdict.TooLarge => "too-large",
-        AnnouncementVerdict.OtherVersion => "other-version",
-        AnnouncementVerdict.OtherCluster => "other-cluster",
-        AnnouncementVerdict.Unreachable => "unreachable",
-        _ => "malformed",
-    };
+        Enum.GetValues<AnnouncementVerdict>().Select(verdict => RaftInstruments.Measure(
+            counters.Received(verdict), "verdict", JsonNamingPolicy.KebabCaseLower.ConvertName(verdict.ToString())));
 
     private void Gauge(string name, string unit, string text, Func<long> value) => _meter.CreateObservableGauge(name, value, unit, text);
 

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
@@ -38,8 +37,7 @@ internal static class VotingStartup
     /// Derives the cluster ID from the cluster's name. The hash includes a prefix, so that the ID differs from that of a Raft cluster with
     /// the same name.
     /// </summary>
-    public static ulong GetClusterId(string clusterName) =>
-        Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"constant\0{clusterName}"))));
+    public static ulong GetClusterId(string clusterName) => ClusterIdentity.Hash(["constant", clusterName]);
 
     /// <summary>Creates the actor system, which takes ownership of the listening socket. Akka blocks while it starts.</summary>
     public static ActorSystem CreateSystem(VotingNodeOptions options, VotingMember self, Socket listener, ILoggerFactory loggers) =>

@@ -14,7 +14,6 @@ namespace ActorQuorum.Voting.Actors;
 internal sealed class EpochActor(ActorHost host, IEpochStore epochs, IDiskThread disk, int turnLimit)
     : TurnActor(host, turnLimit)
 {
-    private readonly ActorHost _host = host;
     private PersistEpoch? _pendingWrite;
     private bool _isDiskBusy;
     private Action? _onStopped;
@@ -51,12 +50,12 @@ internal sealed class EpochActor(ActorHost host, IEpochStore epochs, IDiskThread
     {
         _pendingWrite = null;
         _isDiskBusy = true;
-        disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => _host.Storage.Tell(new EpochSaved(persist.Sequence)));
+        disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => Host.Storage.Tell(new EpochSaved(persist.Sequence)));
     }
 
     private void OnSaved(long sequence)
     {
         _isDiskBusy = false;
-        _host.Election.Tell(new EpochDurable(sequence));
+        Host.Election.Tell(new EpochDurable(sequence));
     }
 }

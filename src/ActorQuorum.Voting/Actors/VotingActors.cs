@@ -15,27 +15,17 @@ namespace ActorQuorum.Voting.Actors;
 /// Creates and holds the four actors of a node in the broadcast election, both in production and in the simulator: the node actor
 /// (discovery), the election actor (the protocol), the storage actor (epochs) and the clock actor (ticks).
 /// </summary>
-internal sealed class VotingActors
+internal sealed class VotingActors(ActorHost host, VotingCore core, VotingView view, ITimer timer)
 {
-    private readonly ActorHost _host;
-    private readonly ITimer _timer;
-
-    private VotingActors(ActorHost host, VotingView view, ITimer timer)
-    {
-        _host = host;
-        _timer = timer;
-        View = view;
-    }
-
-    public VotingView View { get; }
+    public VotingView View => view;
 
     /// <summary>The election's state machine. It is not thread-safe, so only the single-threaded simulator may use it.</summary>
-    public required VotingCore Core { get; init; }
+    public VotingCore Core => core;
 
-    public IActorRef Node => _host.Node;
+    public IActorRef Node => host.Node;
 
     /// <summary>The VotingElectionActor, which also receives connection events.</summary>
-    public IActorRef Election => _host.Election;
+    public IActorRef Election => host.Election;
 
     /// <summary>Starts the actors. The caller starts the discovery and the connections afterwards.</summary>
     public static VotingActors Start(ActorHost host, VotingSetup setup)
@@ -56,20 +46,20 @@ internal sealed class VotingActors
 
         // No actor sends a message before the first tick, so start the timer only after all actor references are set.
         var timer = host.Time.CreateTimer(_ => host.Clock.Tell(ClockMessage.TimerFired), null, options.Tick, options.Tick);
-        return new(host, view, timer) { Core = core };
+        return new(host, core, view, timer);
     }
 
     /// <summary>Reports that another node has announced itself by broadcast.</summary>
-    public void OnDiscovered(VotingMember member) => _host.Node.Tell(new NodeFound(member));
+    public void OnDiscovered(VotingMember member) => host.Node.Tell(new NodeFound(member));
 
     /// <summary>Leaves the election after telling the other nodes. Then calls <see cref="VotingSetup.Stopped"/>.</summary>
-    public void Leave() => _host.Election.Tell(Dispatch.Instance);
+    public void Leave() => host.Election.Tell(Dispatch.Instance);
 
     /// <summary>Stops the clock. The node sends no more heartbeats.</summary>
-    public void StopClock() => _timer.Dispose();
+    public void StopClock() => timer.Dispose();
 
     /// <summary>Stops accepting epochs, and calls <paramref name="stopped"/> once the latest epoch is durable.</summary>
-    public void StopEpochs(Action stopped) => _host.Storage.Tell(new StopEpochs(stopped));
+    public void StopEpochs(Action stopped) => host.Storage.Tell(new StopEpochs(stopped));
 }
 
 /// <summary>The settings and dependencies of a voting node's actors, supplied by the real host or the simulator.</summary>

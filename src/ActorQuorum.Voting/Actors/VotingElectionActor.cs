@@ -21,7 +21,6 @@ internal sealed class VotingElectionActor(
     ActorHost host, VotingCore core, IPeers peers, VotingView view, VotingLogger log, int turnLimit)
     : TurnActor(host, turnLimit)
 {
-    private readonly ActorHost _host = host;
     private ElectionSnapshot _snapshot = ElectionSnapshot.Capture(core, default);
 
     protected override void Handle(object message)
@@ -40,7 +39,7 @@ internal sealed class VotingElectionActor(
     protected override void EndTurn()
     {
         var effects = core.EndTurn();
-        if (effects.Persist is { } persist) _host.Storage.Tell(new SaveEpoch(persist));
+        if (effects.Persist is { } persist) Host.Storage.Tell(new SaveEpoch(persist));
 
         // Publish role changes before sending, because the next master may take over as soon as it learns that this node has resigned.
         Publish(effects);
@@ -49,7 +48,7 @@ internal sealed class VotingElectionActor(
         if (effects.Stop is { } stop)
         {
             log.Write(stop);
-            _host.Node.Tell(new ElectionEnded(stop));
+            Host.Node.Tell(new ElectionEnded(stop));
         }
 
         core.BeginTurn();
@@ -61,11 +60,11 @@ internal sealed class VotingElectionActor(
         return new(unknown.Peer, unknown.Address.Name, hostName, port, unknown.BirthMs);
     }
 
-    private void Step(VotingInput input) => core.Step(_host.Now, input);
+    private void Step(VotingInput input) => core.Step(Host.Now, input);
 
     private void OnTick()
     {
-        _host.Clock.Tell(ClockMessage.ElectionTicked);
+        Host.Clock.Tell(ClockMessage.ElectionTicked);
         Step(VotingTick.Instance);
     }
 
@@ -91,6 +90,6 @@ internal sealed class VotingElectionActor(
     {
         view.Update(votingEvent);
         log.Write(votingEvent);
-        if (votingEvent is MemberLost) _host.Node.Tell(AnnounceSoon.Instance);
+        if (votingEvent is MemberLost) Host.Node.Tell(new AnnounceSoon());
     }
 }

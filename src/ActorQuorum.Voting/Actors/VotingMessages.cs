@@ -3,30 +3,22 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>
-/// The base type of the local messages for the <see cref="VotingNodeActor"/>, which runs discovery for the broadcast election. That actor
-/// also handles <see cref="ActorQuorum.Actors.Shared.NodeTick"/>.
-/// </summary>
-internal abstract record VotingNodeMessage;
+// Local messages for the VotingNodeActor, which runs discovery for the broadcast election. That actor also handles NodeTick.
 
 /// <summary>Another node announced itself by broadcast.</summary>
-internal sealed record NodeFound(VotingMember Member) : VotingNodeMessage;
+internal sealed record NodeFound(VotingMember Member);
 
 /// <summary>Requests an early announcement after a member is lost, so that nodes find each other again after a network failure.</summary>
-internal sealed record AnnounceSoon : VotingNodeMessage
-{
-    public static AnnounceSoon Instance { get; } = new();
-}
+internal sealed record AnnounceSoon;
 
 /// <summary>This node has left the election, and its last messages were sent.</summary>
-internal sealed record ElectionEnded(VotingStop Stop) : VotingNodeMessage;
+internal sealed record ElectionEnded(VotingStop Stop);
 
-/// <summary>The base type of the messages for the <see cref="EpochActor"/>, which makes this node's epoch durable.</summary>
-internal abstract record EpochMessage;
+// Messages for the EpochActor, which makes this node's epoch durable.
 
-internal sealed record SaveEpoch(PersistEpoch Persist) : EpochMessage;
+internal sealed record SaveEpoch(PersistEpoch Persist);
 
-internal sealed record EpochSaved(long Sequence) : EpochMessage;
+internal sealed record EpochSaved(long Sequence);
 
 /// <summary>Tells the <see cref="EpochActor"/> to ignore new epochs, finish its writes, and call <paramref name="Stopped"/>.</summary>
-internal sealed record StopEpochs(Action Stopped) : EpochMessage;
+internal sealed record StopEpochs(Action Stopped);

@@ -15,15 +15,13 @@ internal sealed class VotingNodeActor(
     Action<VotingStop> stopped, int turnLimit)
     : TurnActor(host, turnLimit)
 {
-    private readonly ActorHost _host = host;
-
     protected override void Handle(object message)
     {
         switch (message)
         {
             case NodeTick: OnTick(); break;
             case NodeFound(var member): OnFound(member); break;
-            case AnnounceSoon: schedule.ResetBackoff(_host.Now); break;
+            case AnnounceSoon: schedule.ResetBackoff(Host.Now); break;
             case ElectionEnded(var stop): stopped(stop); break;
             default: Unhandled(message); break;
         }
@@ -31,13 +29,13 @@ internal sealed class VotingNodeActor(
 
     private void OnTick()
     {
-        _host.Clock.Tell(ClockMessage.NodeTicked);
-        if (discovery is not null && schedule.IsDue(_host.Now, view.IsConnected)) discovery.Announce();
+        Host.Clock.Tell(ClockMessage.NodeTicked);
+        if (discovery is not null && schedule.IsDue(Host.Now, view.IsConnected)) discovery.Announce();
     }
 
     private void OnFound(VotingMember member)
     {
         discovery?.MarkHandled();
-        _host.Election.Tell(new PeerFound(member));
+        Host.Election.Tell(new PeerFound(member));
     }
 }

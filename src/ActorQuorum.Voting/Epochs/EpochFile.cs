@@ -11,7 +11,7 @@ namespace ActorQuorum.Voting.Epochs;
 /// tokens keep increasing across restarts. It uses a small, checksummed text file in the data directory. The file is replaced by an atomic
 /// rename, so a crash leaves either the old or the new version intact.
 /// </summary>
-internal sealed class EpochFile : IEpochStore
+internal sealed class EpochFile(IFileSystem files, string directory, ulong clusterId, IDisposable directoryLock) : IEpochStore
 {
     public const string Name = "epoch";
     public const string Title = "actorquorum-epoch";
@@ -20,19 +20,7 @@ internal sealed class EpochFile : IEpochStore
     private const string LockName = "lock";
     private const int MaxFileBytes = 4096;
 
-    private readonly IFileSystem _files;
-    private readonly string _directory;
-    private readonly ulong _clusterId;
-    private readonly IDisposable _lock;
     private bool _hasFailed;
-
-    private EpochFile(IFileSystem files, string directory, ulong clusterId, IDisposable directoryLock)
-    {
-        _files = files;
-        _directory = directory;
-        _clusterId = clusterId;
-        _lock = directoryLock;
-    }
 
     public VotingEpoch Current { get; private set; }
 
@@ -62,26 +50,26 @@ internal sealed class EpochFile : IEpochStore
     public void Save(VotingEpoch epoch)
     {
         if (_hasFailed)
-            throw new IOException($"The node no longer writes to the data directory {_directory}, because an earlier write failed.");
+            throw new IOException($"The node no longer writes to the data directory {directory}, because an earlier write failed.");
 
         // Set the flag in advance, so that it stays set if the write throws.
         _hasFailed = true;
-        SegmentFile.WriteAtomically(_files, _directory, Name, Encoding.UTF8.GetBytes(ToText(epoch))).Dispose();
+        SegmentFile.WriteAtomically(files, directory, Name, Encoding.UTF8.GetBytes(ToText(epoch))).Dispose();
         Current = epoch;
         _hasFailed = false;
     }
 
-    public void Dispose() => _lock.Dispose();
+    public void Dispose() => directoryLock.Dispose();
 
     private VotingEpoch Read()
     {
-        var path = Path.Combine(_directory, Name);
-        using var file = _files.OpenRead(path);
+        var path = Path.Combine(directory, Name);
+        using var file = files.OpenRead(path);
         var bytes = new byte[file.Length <= MaxFileBytes ? file.Length : throw CreateCorruptionError(path)];
         if (file.Read(0, bytes) != bytes.Length) throw CreateCorruptionError(path);
 
         // The previous process may have crashed before flushing the rename. The epoch must be durable before this node announces it.
-        _files.FlushDirectory(_directory);
+        files.FlushDirectory(directory);
         return Parse(Encoding.UTF8.GetString(bytes), path);
     }
 
@@ -89,7 +77,7 @@ internal sealed class EpochFile : IEpochStore
     {
         var text = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Title} {Format}\ncluster {_clusterId:x16}\nformation {epoch.Formation.Salt:x16}\n"
+            $"{Title} {Format}\ncluster {clusterId:x16}\nformation {epoch.Formation.Salt:x16}\n"
             + $"founded {epoch.Formation.FoundedMs}\ncounter {epoch.Counter}\n");
         return text + ChecksumLine(text);
     }
@@ -109,10 +97,10 @@ internal sealed class EpochFile : IEpochStore
             throw CreateCorruptionError(path);
         }
 
-        return cluster == _clusterId
+        return cluster == clusterId
             ? new(new((long)founded, formation), (long)counter)
             : throw new DataDirectoryException(
-                $"The data directory {_directory} belongs to cluster {cluster:x16}, but this node belongs to cluster {_clusterId:x16}. "
+                $"The data directory {directory} belongs to cluster {cluster:x16}, but this node belongs to cluster {clusterId:x16}. "
                 + "Correct node.data-dir or cluster.id.");
     }
 

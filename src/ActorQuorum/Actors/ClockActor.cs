@@ -23,7 +23,6 @@ internal sealed class ClockActor(ActorHost host) : TurnActor(host, int.MaxValue)
     /// </summary>
     private const int TicksPerNodeTick = 2;
 
-    private readonly ActorHost _host = host;
     private int _timerEvents;
     private bool _isElectionTickPending;
     private bool _isNodeTickPending;
@@ -49,26 +48,26 @@ internal sealed class ClockActor(ActorHost host) : TurnActor(host, int.MaxValue)
         if (!_isElectionTickPending)
         {
             _isElectionTickPending = true;
-            _host.Election.Tell(Tick.Instance);
+            Host.Election.Tell(Tick.Instance);
         }
 
         if (++_timerEvents % TicksPerNodeTick != 0) return;
         if (!_isNodeTickPending)
         {
             _isNodeTickPending = true;
-            _host.Node.Tell(NodeTick.Instance);
+            Host.Node.Tell(NodeTick.Instance);
         }
 
-        if (_host.IsStorageBusy)
+        if (Host.IsStorageBusy)
         {
-            _host.IsStorageBusy = false;
-            _host.Storage.Tell(NodeTick.Instance);
+            Host.IsStorageBusy = false;
+            Host.Storage.Tell(NodeTick.Instance);
         }
 
-        if (_host.IsMaintenanceBusy || _host.Now >= _host.MaintenanceDueAt)
+        if (Host.IsMaintenanceBusy || Host.Now >= Host.MaintenanceDueAt)
         {
-            _host.IsMaintenanceBusy = false;
-            _host.Maintenance.Tell(NodeTick.Instance);
+            Host.IsMaintenanceBusy = false;
+            Host.Maintenance.Tell(NodeTick.Instance);
         }
     }
 }

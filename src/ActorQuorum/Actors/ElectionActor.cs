@@ -6,7 +6,6 @@ using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
@@ -39,11 +38,9 @@ internal sealed class ElectionActor(
     private readonly WritableElectionStatus _status = replica.ElectionStatus;
     private readonly WriteDeduplicator _deduplicator = replica.Store.Retries;
     private readonly ProcessorSet _processors = replica.Store.Handlers;
-    private readonly ValueStore? _valueStore = replica.View.Values;
     private readonly IPeers _peers = replica.Peers;
     private readonly RevisionCheck _revisions = replica.Revisions;
     private readonly NodeMetrics _metrics = replica.Metrics;
-    private readonly ActorHost _host = host;
     private readonly RaftMessageLogger _messageLogger = new(replica.ElectionLogger, replica.View.Name, replica.View.NameOf);
     private readonly VoteEligibilityLogger _voteStatusLogger = new(replica.ElectionLogger, replica.View.Name, replica.View.NameOf);
     private readonly RoleChangeLogger _roleLogger = new(replica.ElectionLogger, replica.View.Name, replica.View.NameOf);
@@ -77,7 +74,7 @@ internal sealed class ElectionActor(
     /// The current time, minus the time for which the timer deliberately skipped ticks on an idle node, so that this sleep does not count
     /// as a process pause.
     /// </summary>
-    private TimeSpan TickedTime => _host.Now - _host.SkippedTime;
+    private TimeSpan TickedTime => Host.Now - Host.SkippedTime;
 
     /// <summary>Tests whether the network latency to a member is low or unknown.</summary>
     private Func<MemberId, bool> IsNear =>
@@ -87,7 +84,7 @@ internal sealed class ElectionActor(
     /// Holds proposals back while processors (the user's command handlers) run on the leader. Null if the node has no handler thread.
     /// </summary>
     private ProcessorGate? Gate => handlers is null ? null
-        : field ??= new(_host, _view, _limits, _deduplicator, _processors, _valueStore, core, handlers, Append);
+        : field ??= new(Host, _view, _limits, _deduplicator, _processors, core, handlers, Append);
 
     protected override void Handle(object message)
     {
@@ -111,7 +108,7 @@ internal sealed class ElectionActor(
             case HandOver handOver:
                 // HandOver requests a leadership transfer. If this leader is healthy, it declines to lead for a while, because otherwise a
                 // high election priority would bring the leadership straight back.
-                if (core.Role == Role.Leader && _health.DrainCause is null) _eligibility.Resign(_host.Now);
+                if (core.Role == Role.Leader && _health.DrainCause is null) _eligibility.Resign(Host.Now);
                 Step(handOver);
                 break;
             case Unreachable unreachable:
@@ -129,7 +126,7 @@ internal sealed class ElectionActor(
             case WaiterAdded: break; // It only causes a turn, at whose end the core asks for a commit notice.
             case RaftInput input: Step(input); break;
             case RepairMember repair: Repair(repair); break;
-            case Inspection inspection: inspection.AddElection(core, _host.Now); break;
+            case Inspection inspection: inspection.AddElection(core, Host.Now); break;
             default: Unhandled(message); break;
         }
     }
@@ -151,12 +148,12 @@ internal sealed class ElectionActor(
 
         // The leader writes to disk in parallel with its followers. Only messages that depend on the write wait for it.
         foreach (var message in effects.Messages) Send(message);
-        if (effects.Persist is { } persist) _host.Storage.Tell(new PersistWork(persist, [.. effects.Accepted]));
+        if (effects.Persist is { } persist) Host.Storage.Tell(new PersistWork(persist, [.. effects.Accepted]));
         _discardCommands.EndTurn(effects);
         if (effects.Apply is [.., var last])
         {
             _lastSentToApply = last.Index;
-            _host.Storage.Tell(new ApplyWork(effects.Apply));
+            Host.Storage.Tell(new ApplyWork(effects.Apply));
         }
 
         foreach (var read in effects.LogReads) _reader.Add(read);
@@ -179,7 +176,7 @@ internal sealed class ElectionActor(
     private void Step(RaftInput input)
     {
         _forks.Check(input);
-        core.Step(_host.Now, input);
+        core.Step(Host.Now, input);
         _hasSnapshotArrived |= input is SnapshotArrived;
     }
 
@@ -190,17 +187,17 @@ internal sealed class ElectionActor(
         if (input.Message is AppendEntries append)
         {
             if (append.Term >= core.Term) _view.CatchUp.OnAppendEntries(append.CommitIndex);
-            if (!_diskSpaceGuard.Accepts(append, core.Log.LastIndex, _host.Now)) return;
+            if (!_diskSpaceGuard.Accepts(append, core.Log.LastIndex, Host.Now)) return;
         }
 
         _messageLogger.Received(input.Message);
         _foreignClusters.OnAccepted(input.Message);
         if (input.Message is HeartbeatReply reply)
         {
-            _metrics.FindPeer(reply.From)?.HeartbeatAcknowledged(reply.Round, _host.Now, _metrics.RoundTripSeconds);
+            _metrics.FindPeer(reply.From)?.HeartbeatAcknowledged(reply.Round, Host.Now, _metrics.RoundTripSeconds);
 
             // The NodeActor needs to know which members are alive only if this node has processors to roll out.
-            if (core.Role == Role.Leader && !_processors.Names.IsEmpty) _host.Node.Tell(new MemberResponded(reply.From));
+            if (core.Role == Role.Leader && !_processors.Names.IsEmpty) Host.Node.Tell(new MemberResponded(reply.From));
             _storageHealth.OnFollowerStatus(reply.From, reply.HealthIssue);
         }
 
@@ -208,8 +205,8 @@ internal sealed class ElectionActor(
         // commit index.
         else if (input.Message is Heartbeat { Round: not Heartbeat.CommitNotice } heartbeat && heartbeat.Term >= core.Term)
         {
-            core.IsNodeFit = _eligibility.Check(core.CommitIndex, core.AppliedIndex, _host.Now);
-            _priorities.OnLeaderHeard(heartbeat, _host.Now);
+            core.IsNodeFit = _eligibility.Check(core.CommitIndex, core.AppliedIndex, Host.Now);
+            _priorities.OnLeaderHeard(heartbeat, Host.Now);
         }
 
         Step(input);
@@ -224,24 +221,24 @@ internal sealed class ElectionActor(
 
     private void OnTick(Tick tick)
     {
-        _host.Clock.Tell(ClockMessage.ElectionTicked);
+        Host.Clock.Tell(ClockMessage.ElectionTicked);
         _pauses.OnTick(TickedTime);
         Step(tick);
         handlers?.Tick();
-        if (_priorities.Tick(_host.Now) is { } handOver) Step(handOver);
-        _voteStatusLogger.Check(core, _host.Now);
-        _storageHealth.Check(core, _host.Now);
+        if (_priorities.Tick(Host.Now) is { } handOver) Step(handOver);
+        _voteStatusLogger.Check(core, Host.Now);
+        _storageHealth.Check(core, Host.Now);
         _foreignClusters.Tick();
-        _lag.Check(core.CommitIndex, core.Followers, _host.Now);
-        _host.IsQuorumFar = core.Role == Role.Leader && !core.Membership.IsQuorum(IsNear);
+        _lag.Check(core.CommitIndex, core.Followers, Host.Now);
+        Host.IsQuorumFar = core.Role == Role.Leader && !core.Membership.IsQuorum(IsNear);
     }
 
     private CoreStatus Publish(Effects effects)
     {
         var status = _status.Core = _view.Core.Update(core);
         if (effects.Configuration is { } configuration) _status.ApplyConfiguration(configuration);
-        _host.CoreDueAt = core.NextDeadline;
-        _host.HasDeclinedCommitNotice = core.HasDeclinedCommitNotice;
+        Host.CoreDueAt = core.NextDeadline;
+        Host.HasDeclinedCommitNotice = core.HasDeclinedCommitNotice;
         _metrics.RecordStatus(status.Term, status.Leader, status.CommitIndex);
         return status;
     }
@@ -251,7 +248,7 @@ internal sealed class ElectionActor(
         var peer = _metrics.FindPeer(message.To);
         if (message is Heartbeat heartbeat)
         {
-            var now = _host.Now;
+            var now = Host.Now;
             peer?.HeartbeatSent(heartbeat.Round, now);
             message = _revisionStamper.AddTo(heartbeat, now);
         }
@@ -266,7 +263,7 @@ internal sealed class ElectionActor(
     /// </summary>
     private void Repair(RepairMember repair)
     {
-        if (core.AreAllVotersHealthy(_host.Now)) _peers.Send(repair.Member, new DigestMismatch(repair.CheckNumber));
+        if (core.AreAllVotersHealthy(Host.Now)) _peers.Send(repair.Member, new DigestMismatch(repair.CheckNumber));
     }
 
     private void SendToMaintenanceActor(Effects effects)
@@ -277,12 +274,12 @@ internal sealed class ElectionActor(
         {
             _sendingSnapshotsTo.Add(to);
             var follower = core.Followers.First(follower => follower.Id == to);
-            _host.Maintenance.Tell(new SendSnapshot(to, core.Term, follower.SnapshotIndex, follower.OutgrewRetention));
+            Host.Maintenance.Tell(new SendSnapshot(to, core.Term, follower.SnapshotIndex, follower.OutgrewRetention));
         }
 
         if (!_hasSnapshotArrived) return;
         _hasSnapshotArrived = false;
-        _host.Maintenance.Tell(new SnapshotDecided(effects.InstallSnapshot));
+        Host.Maintenance.Tell(new SnapshotDecided(effects.InstallSnapshot));
     }
 
     /// <summary>Cancels a transfer if this node lost leadership, or if the follower caught up or was removed.</summary>
@@ -291,7 +288,7 @@ internal sealed class ElectionActor(
         foreach (var follower in core.Followers)
             if (follower.Id == to && follower.IsSnapshotting)
                 return false;
-        _host.Maintenance.Tell(new CancelSnapshotTransfer(to));
+        Host.Maintenance.Tell(new CancelSnapshotTransfer(to));
         return true;
     }
 
@@ -307,7 +304,7 @@ internal sealed class ElectionActor(
         if (membership is null && effects.Refused.Count == 0 && effects.Reads.Count == 0 && effects.RoleChanges.Count == 0
             && (status.Role, status.Term, status.Leader) == (before.Role, before.Term, before.Leader))
             return;
-        _host.Node.Tell(
+        Host.Node.Tell(
             new ElectionTurn([.. effects.Refused], [.. effects.Reads], [.. effects.RoleChanges], status) { Membership = membership });
     }
 }

@@ -21,7 +21,6 @@ namespace ActorQuorum.Actors;
 /// </remarks>
 internal sealed class MaintenanceActor : TurnActor
 {
-    private readonly ActorHost _host;
     private readonly MaintenanceDiskQueue _disk;
     private readonly SnapshotTaker _taker;
     private readonly SnapshotSender _sender;
@@ -37,18 +36,16 @@ internal sealed class MaintenanceActor : TurnActor
     public MaintenanceActor(ActorHost host, Replica replica)
         : base(host, replica.Options.Limits.TurnMessages)
     {
-        _host = host;
         _disk = new(host, replica.View, replica.Options.Log, replica.Snapshots, () => _sender!.IsBusy || _exporter!.HasWaiting);
         BlockedMaintenanceReporter blocked = new(host, replica.View, replica.MaintenanceStatus, replica.Problems);
         _taker = new(
-            host, replica.View, replica.Options.Log, replica.SnapshotOptions, replica.View.Values, replica.Snapshots, replica.Disk,
+            host, replica.View, replica.Options.Log, replica.SnapshotOptions, replica.Snapshots, replica.Disk,
             replica.StorageLogger, _disk, blocked);
         _sender = new(host, replica.View, replica.SnapshotOptions, replica.Peers, replica.StorageLogger, _disk, _taker);
-        TransferSpaceReclaimer space = new(
-            replica.View, replica.Options.Log, replica.View.Values, replica.Disk, replica.StorageLogger, _disk);
+        TransferSpaceReclaimer space = new(replica.View, replica.Options.Log, replica.Disk, replica.StorageLogger, _disk);
         CatchUpMonitor catchUp = new(host, replica.View, replica.MaintenanceStatus, replica.Problems);
         _receiver = new(
-            host, replica.View, replica.Options.Log, replica.Store.Commands, replica.Store.BeginRestore, replica.View.Values,
+            host, replica.View, replica.Options.Log, replica.Store.Commands, replica.Store.BeginRestore,
             replica.Snapshots, replica.Disk, replica.Peers, replica.Reload, replica.StorageLogger, _disk, space, catchUp);
         _exporter = new(host, replica.View, replica.StorageLogger, _disk, _taker);
         _hasher = new(host, replica.SnapshotOptions, _disk);
@@ -58,9 +55,11 @@ internal sealed class MaintenanceActor : TurnActor
         _purger = new(
             host, replica.View, replica.Options, replica.MaintenanceStatus, replica.View.Values, replica.Storage.Log, replica.StorageLogger,
             _disk, _values?.Reclaimer, _index?.Reclaimer);
+        _index?.Reclaimer.IsSweepNeeded = _purger.IsSweepNeeded;
         if (replica.Storage.Guard is { } guard) _files = new(
-            host, replica.View, replica.Options, replica.View.Values, replica.Storage.Checks, replica.Revisions, replica.Reload,
-            replica.StorageLogger, _disk, _taker, guard);
+            host, replica.View, replica.Options, replica.Storage.Checks, replica.Revisions, replica.Reload, replica.StorageLogger, _disk,
+            _taker, guard);
+        _files?.Start();
         _taker.Committed += snapshot =>
         {
             _exporter.OnSnapshotCommitted(snapshot);
@@ -123,7 +122,7 @@ internal sealed class MaintenanceActor : TurnActor
         _hasher.Continue();
         _receiver.Continue();
         _exporter.Continue();
-        _host.IsMaintenanceBusy = _taker.InProgressIndex is not null || _sender.IsBusy || _hasher.IsBusy || _receiver.IsBusy
+        Host.IsMaintenanceBusy = _taker.InProgressIndex is not null || _sender.IsBusy || _hasher.IsBusy || _receiver.IsBusy
             || _exporter.IsBusy || _purger.IsBusy || _values?.IsBusy == true;
     }
 }

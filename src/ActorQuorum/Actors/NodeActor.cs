@@ -25,7 +25,6 @@ namespace ActorQuorum.Actors;
 /// </summary>
 internal sealed class NodeActor : TurnActor
 {
-    private readonly ActorHost _host;
     private readonly PendingRequests _pending;
     private readonly BackgroundTaskContext _taskContext;
     private readonly IBackgroundTask[] _backgroundTasks;
@@ -36,7 +35,6 @@ internal sealed class NodeActor : TurnActor
     public NodeActor(ActorHost host, Replica replica, PendingRequests pending)
         : base(host, replica.Options.Limits.TurnMessages)
     {
-        _host = host;
         _pending = pending;
         BackgroundTaskContext context = new(replica.View, () => host.Now, DispatchTaskWork) { Clock = host.Time };
         _taskContext = context;
@@ -46,7 +44,7 @@ internal sealed class NodeActor : TurnActor
             context, replica.ServiceStatus, replica.Store.Watches, replica.Snapshots, replica.Peers, replica.Revisions, replica.Repair,
             replica.Problems, replica.StorageLogger);
         WriteAdmission backpressure = new(
-            context, replica.Options, replica.Health, replica.ServiceStatus, replica.View.Values, replica.Disk, replica.Peers,
+            context, replica.Options, replica.Health, replica.ServiceStatus, replica.Disk, replica.Peers,
             replica.MaxMemtableBytes, replica.Problems, replica.Metrics);
         LeaseManager leases = new(context, replica.Options.Limits, replica.Metrics, () => space.HasSpace, backpressure);
         FeatureLevelRollout featureLevels = new(context, replica.Health, replica.Store.Commands, replica.Logger);
@@ -92,8 +90,7 @@ internal sealed class NodeActor : TurnActor
             new MachineProblems(context, replica.Disk, replica.Descriptors, replica.Problems, replica.Metrics),
             new CorruptionProblem(context, replica.Problems),
             new MemberStatusPoller(
-                context, replica.Health, replica.View.Values, replica.Disk, replica.Peers, replica.Revisions, replica.Problems,
-                replica.Metrics),
+                context, replica.Health, replica.Disk, replica.Peers, replica.Revisions, replica.Problems, replica.Metrics),
             new DeduplicationExpiry(context, replica.Options.Limits),
             new FileDescriptorMonitor(context, replica.Problems, replica.Descriptors),
             new MemoryMonitor(
@@ -147,9 +144,9 @@ internal sealed class NodeActor : TurnActor
     protected override void EndTurn()
     {
         _router.Flush();
-        if (_electionOutbox.Count > 0) _host.Election.Tell(_electionOutbox is [var only] ? only : new ElectionWork([.. _electionOutbox]));
+        if (_electionOutbox.Count > 0) Host.Election.Tell(_electionOutbox is [var only] ? only : new ElectionWork([.. _electionOutbox]));
         _electionOutbox.Clear();
-        if (_pending.Count > 0) _host.OnWaiterAdded();
+        if (_pending.Count > 0) Host.OnWaiterAdded();
     }
 
     protected override int CountItems(object message) => message is RequestInbox inbox ? Math.Max(1, inbox.Count) : 1;
@@ -179,8 +176,8 @@ internal sealed class NodeActor : TurnActor
     /// <summary>Passes a message from a background task to the actor that handles it.</summary>
     private void DispatchTaskWork(object work)
     {
-        if (work is AwaitIndexes or MeasureSpace) _host.Storage.Tell(work);
-        else if (work is HashState or SetStateAside) _host.Maintenance.Tell(work);
+        if (work is AwaitIndexes or MeasureSpace) Host.Storage.Tell(work);
+        else if (work is HashState or SetStateAside) Host.Maintenance.Tell(work);
         else if (work is PollMemberStatus) NotifyBackgroundTasks(work);
         else if (work is Request request) _router.Accept(request);
         else _electionOutbox.Add(work);
@@ -193,7 +190,7 @@ internal sealed class NodeActor : TurnActor
 
     private void OnTick()
     {
-        _host.Clock.Tell(ClockMessage.NodeTicked);
+        Host.Clock.Tell(ClockMessage.NodeTicked);
         foreach (var task in _backgroundTasks) task.Tick();
         _router.Tick();
     }
@@ -231,6 +228,6 @@ internal sealed class NodeActor : TurnActor
 
         // The StorageActor has paused applying entries to let the other actors run, so tell it to resume after they have. Without this
         // pause, a heartbeat would wait for the StorageActor at each of the several Akka.Remote actors that it passes through.
-        TellAfterPass(_host.Storage, ApplyMore.Instance);
+        TellAfterPass(Host.Storage, ApplyMore.Instance);
     }
 }

@@ -27,7 +27,6 @@ internal sealed class StorageActor : TurnActor
     private readonly StoreLimits _storeLimits;
     private readonly SnapshotFiles? _snapshotFiles;
     private readonly DiskSpaceAccount? _diskSpace;
-    private readonly ActorHost _host;
     private readonly IndexWaiters _waiters = new();
     private readonly LogWriter _writer;
     private readonly SnapshotTrigger _snapshots;
@@ -48,7 +47,6 @@ internal sealed class StorageActor : TurnActor
         _storeLimits = replica.Store.Limits;
         _snapshotFiles = replica.Snapshots;
         _diskSpace = replica.Disk;
-        _host = host;
         _writer = new(host, replica.StorageStatus, replica.Log, replica.Disk, replica.Peers, replica.Metrics);
         _snapshots = new(
             host, replica.View, replica.SnapshotOptions, replica.StorageStatus, replica.Store, replica.Snapshots, replica.Disk,
@@ -119,14 +117,14 @@ internal sealed class StorageActor : TurnActor
         if (space != _status.DiskSpace)
         {
             _status.DiskSpace = space;
-            _host.Node.Tell(new DiskSpaceChanged());
+            Host.Node.Tell(new DiskSpaceChanged());
         }
 
         if (_applier.AllowsSnapshot) _snapshots.TakeIfDue();
 
         // Ask the ClockActor for ticks only while there is work that no message would trigger: writing the sync marker, watching a nearly
         // full disk, freeing compacted versions, taking a snapshot (also to save changed users), or retrying a blocked entry.
-        _host.IsStorageBusy = _unmarkedSince is not null || _diskSpace is { IsNearReserve: true } || _status.State.IsFreeing
+        Host.IsStorageBusy = _unmarkedSince is not null || _diskSpace is { IsNearReserve: true } || _status.State.IsFreeing
             || _snapshots.IsWanted || _snapshots.HasUnsavedUsers || _applier.IsBlocked;
     }
 
@@ -134,7 +132,7 @@ internal sealed class StorageActor : TurnActor
     {
         foreach (var accepted in work.Accepted) _waiters.AddCommand(accepted);
         _writer.Add(work.Persist);
-        _unmarkedSince = _host.Now;
+        _unmarkedSince = Host.Now;
     }
 
     /// <summary>
@@ -145,7 +143,7 @@ internal sealed class StorageActor : TurnActor
         if (_status.State.IsFreeing) _applier.FreeMemory();
         if (_applier.IsBlocked) _applier.Continue();
         _applier.ThrottleLongReads();
-        if (_host.Now - _unmarkedSince >= s_idleBeforeSyncMarker && _status.DiskSpace == DiskSpace.Enough
+        if (Host.Now - _unmarkedSince >= s_idleBeforeSyncMarker && _status.DiskSpace == DiskSpace.Enough
             && _writer.TryWriteSyncMarker())
             _unmarkedSince = null;
     }

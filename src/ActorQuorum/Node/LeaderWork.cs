@@ -9,9 +9,6 @@ namespace ActorQuorum.Node;
 /// </summary>
 internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, Func<TimeSpan> delay, TimeProvider time)
 {
-    private readonly Func<NodeRole, CancellationToken, Task> _work = work;
-    private readonly Func<TimeSpan> _delay = delay;
-    private readonly TimeProvider _time = time;
     private volatile Run? _latest;
 
     /// <summary>Starts and cancels the work as the role changes. Completes when the role stream ends or the work fails.</summary>
@@ -62,6 +59,24 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         await run.EndAsync().AnyContext();
     }
 
+    private async Task WorkAsync(NodeRole role, CancellationTokenSource failed, CancellationToken leading)
+    {
+        try
+        {
+            await LeaderDelay.WaitAsync(delay(), time, leading).AnyContext();
+            await work(role, leading).AnyContext();
+        }
+        catch (OperationCanceledException) when (leading.IsCancellationRequested)
+        {
+            // The work was cancelled.
+        }
+        catch
+        {
+            await failed.SignalAsync().AnyContext();
+            throw;
+        }
+    }
+
     /// <summary>One execution of the work, for one term.</summary>
 #pragma warning disable CA1001 // The source holds only memory, and another thread may still cancel it.
     private sealed class Run
@@ -74,7 +89,7 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         {
             Term = role.Term;
             owner._latest = this;
-            _task = Scheduler.Run(() => WorkAsync(owner, role, failed));
+            _task = Scheduler.Run(() => owner.WorkAsync(role, failed, _leading.Token));
         }
 
         public long Term { get; }
@@ -88,24 +103,6 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         {
             await _leading.SignalAsync().AnyContext();
             await _task.AnyContext();
-        }
-
-        private async Task WorkAsync(LeaderWork owner, NodeRole role, CancellationTokenSource failed)
-        {
-            try
-            {
-                await LeaderDelay.WaitAsync(owner._delay(), owner._time, _leading.Token).AnyContext();
-                await owner._work(role, _leading.Token).AnyContext();
-            }
-            catch (OperationCanceledException) when (_leading.IsCancellationRequested)
-            {
-                // The work was cancelled.
-            }
-            catch
-            {
-                await failed.SignalAsync().AnyContext();
-                throw;
-            }
         }
     }
 }

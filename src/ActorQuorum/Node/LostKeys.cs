@@ -18,12 +18,12 @@ internal sealed record DiscardResult(IReadOnlyList<LostKey> Keys, long RejectedI
 /// another member. A write that needs a lost value blocks the node from applying the log, so discarding the key also rejects that write.
 /// See docs/operate/corruption.md, "Discard lost values".
 /// </summary>
-internal sealed class LostKeys(QuorumNode node, ReplicaView replica, LimitOptions limits, ValueStore? valueStore, TimeProvider time)
+internal sealed class LostKeys(QuorumNode node, ReplicaView replica, LimitOptions limits, TimeProvider time)
 {
     /// <summary>The oldest revision that can be read.</summary>
     public long OldestRevision => Math.Max(1, replica.State.View.Compacted);
 
-    private ValueStore? Values => valueStore;
+    private ValueStore? Values => replica.Values;
 
     public List<LostKey> List()
     {

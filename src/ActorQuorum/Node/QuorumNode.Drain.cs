@@ -13,7 +13,7 @@ public sealed partial class QuorumNode
     {
         get
         {
-            var (status, peers) = (Status, _instance.Actors.Replica.Peers);
+            var (status, peers) = (Status, Replica.Peers);
             var voters = status.Members.Where(member => !member.IsLearner).ToList();
             return 2 * voters.Count(voter => voter.Id == status.Self.Id || peers.GetConnectionStatus(voter.Id).IsConnected) > voters.Count
                 || (status.Leader != status.Self.Id && peers.GetConnectionStatus(status.Leader).IsConnected);
@@ -39,6 +39,6 @@ public sealed partial class QuorumNode
         }
 
         await new DrainWait(this, DrainTimeout, _services.Time, cancellationToken)
-            .UntilAsync(() => _admission.IsIdle && _instance.Actors.Pending.Count == 0).ConfigureAwait(false);
+            .UntilAsync(() => _admission.IsIdle && Actors.Pending.Count == 0).ConfigureAwait(false);
     }
 }

@@ -82,7 +82,7 @@ public sealed partial class QuorumNode : IMembershipNode
             throw CreateRejection(
                 QuorumError.OutcomeUnknown,
                 "the leader changed the members, but its response cannot be decoded; run the same release on all nodes");
-        return [.. membership.Members.Select(_instance.Actors.View.ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
+        return [.. membership.Members.Select(View.ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
     }
 
     private Task<IReadOnlyList<MemberInfo>> AddMembersAsync(

@@ -163,7 +163,7 @@ public sealed partial class QuorumNode
         Func<LeaderTerm, CancellationToken, Task> work, TimeSpan maxStall, CancellationToken cancellationToken)
     {
         // If the thread pool is starved, transfer the leadership. The default ID lets the node choose the successor.
-        using var stalls = new ThreadPoolStallMonitor(maxStall, () => IsLeader, () => _instance.Actors.HandOver(default), _services.Logger);
+        using var stalls = new ThreadPoolStallMonitor(maxStall, () => IsLeader, () => Actors.HandOver(default), _services.Logger);
         await WhileLeadingAsync((role, leading) => work(new(role.Term), leading), cancellationToken).ConfigureAwait(false);
     }
 
@@ -172,7 +172,7 @@ public sealed partial class QuorumNode
     IHealthCheck IEmbeddedNode.LeaderCheck => new LeaderHealthCheck(this);
 
     /// <summary>How long the next leader waits after its election before it starts its work. Zero if there is no other member.</summary>
-    internal TimeSpan SuccessorWorkDelay => LeaderDelay.For(_instance.Actors.View.MaxMemberCount, _options.Election.Timeout);
+    internal TimeSpan SuccessorWorkDelay => LeaderDelay.For(View.MaxMemberCount, _options.Election.Timeout);
 
     private void NotifyRoleReaders() => _roleSignals?.Invoke();
 }

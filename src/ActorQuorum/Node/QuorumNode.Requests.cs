@@ -65,7 +65,7 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
     private async ValueTask<CommandResult> EstimateAndProposeAsync(LocalCall call)
     {
         using var permit = Admit(call.Payload, call.CancellationToken);
-        var view = _instance.Actors.View.State.View;
+        var view = View.State.View;
         bool isExpensive;
         using (DiskReads.Forbid()) isExpensive = view.IsExpensiveWrite(call.Payload);
 

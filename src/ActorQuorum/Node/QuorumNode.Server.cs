@@ -18,15 +18,15 @@ namespace ActorQuorum;
 // Implements IServedNode, the internal features that the etcd-compatible server needs. Most members delegate to the current RaftInstance.
 public sealed partial class QuorumNode : IServedNode
 {
-    internal ReplicaView View => _instance.Actors.View;
+    internal ReplicaView View => Actors.View;
 
     ReplicaView IServedNode.View => View;
 
     internal ProblemRegistry Problems => Replica.Problems;
 
-    void IServedNode.ReportRemoteAccess(NodeProblem? problem) => _services.RemoteAccess.Set(problem, _instance.Actors.View, Problems);
+    void IServedNode.ReportRemoteAccess(NodeProblem? problem) => _services.RemoteAccess.Set(problem, View, Problems);
 
-    internal LostKeys LostKeys => new(this, Replica.View, Replica.Options.Limits, Replica.View.Values, _services.Time);
+    internal LostKeys LostKeys => new(this, View, Replica.Options.Limits, _services.Time);
 
     CertificateMonitor IServedNode.Certificates => _certificates;
 
@@ -36,7 +36,7 @@ public sealed partial class QuorumNode : IServedNode
 
     bool IServedNode.HasCaughtUp => View.CatchUp.IsComplete;
 
-    string? IServedNode.Starting => _instance.Actors.View.Starting;
+    string? IServedNode.Starting => View.Starting;
 
     MemoryBudget IServedNode.Memory => _services.Memory;
 
@@ -46,14 +46,14 @@ public sealed partial class QuorumNode : IServedNode
 
     string IServedNode.ClusterName => _options.ClusterName;
 
-    int IServedNode.KeyCount => _instance.Actors.View.State.View.Keys.Live;
+    int IServedNode.KeyCount => View.State.View.Keys.Live;
 
     WatchHub IServedNode.Watches => _instance.Watches;
 
     long IServedNode.GetCapacityBytes() => Replica.CapacityBytes;
 
     Examination IServedNode.Examine() => NodeDiagnostics.Collect(
-        Replica.View, Replica.Peers, _services.Metrics, () => _services.Files.GetFreeBytes(_services.Options.DataDirectory),
+        View, Replica.Peers, _services.Metrics, () => _services.Files.GetFreeBytes(_services.Options.DataDirectory),
         _backups?.Age, _certificates.Expirations);
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);

@@ -82,7 +82,7 @@ public sealed partial class QuorumNode : ISoloNode
 
         async Task ThrowIfServingAsync()
         {
-            var others = Members.Where(member => member.Id != Status.Self.Id).Select(member => member.PeerAddress);
+            var others = View.OtherMembers.Select(member => member.PeerAddress);
             if (await ReplacementGuard.FindConflictAsync(_options, View.Lineage, intent, others).ConfigureAwait(false) is { } conflict)
                 throw new InvalidOperationException($"{conflict} {ReplacementGuard.RecoveryAdvice}");
         }
@@ -152,7 +152,7 @@ public sealed partial class QuorumNode : ISoloNode
 
     private string? ValidateReset()
     {
-        var others = Members.Where(member => member.Id != Status.Self.Id).Select(member => member.Name).ToArray();
+        var others = View.OtherMembers.Select(member => member.Name).ToArray();
         if (others.Length > 0)
         {
             return $"{_options.Name} shares its cluster with other members ({string.Join(", ", others)}), "

@@ -73,7 +73,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     internal Task ScriptsEnded => _services.Roles.Idle;
 
     /// <summary>The replica of the current <see cref="RaftInstance"/>. An internal restart replaces it.</summary>
-    internal Replica Replica => _instance.Actors.Replica;
+    internal Replica Replica => Actors.Replica;
 
     /// <inheritdoc cref="Replica"/>
     internal RaftActors Actors => _instance.Actors;
@@ -162,13 +162,13 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         }
 
         node._instruments =
-            new(node, options.Name, services.Metrics, () => node._instance.Actors, node._backups, () => node._certificates.Expirations);
+            new(node, options.Name, services.Metrics, () => node.Actors, node._backups, () => node._certificates.Expirations);
         node._backupCoverageTimer = new BackupCoverageMonitor(options, GetBackupSource, TakesBackups).Start();
         node._backups?.Start(node.ExportCurrentAsync, GetBackupSource);
-        BackupSource GetBackupSource() => new(node.Replica.View, node.Replica.Disk, node.Replica.Problems);
+        BackupSource GetBackupSource() => new(node.View, node.Replica.Disk, node.Problems);
         bool? TakesBackups(MemberId member) => node.Replica.Peers.TakesBackups(member);
         if (options.ReportsClientAddress)
-            _ = ClientAddressPublisher.RunAsync(node, options, () => node._instance.Actors.View, node._ended.Task);
+            _ = ClientAddressPublisher.RunAsync(node, options, () => node.View, node._ended.Task);
         return node;
     }
 

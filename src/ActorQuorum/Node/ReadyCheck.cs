@@ -8,20 +8,17 @@ namespace ActorQuorum.Node;
 /// The readiness health check of an embedded node, for .NET's generic host and Akka.Hosting. It passes when a linearizable read succeeds
 /// within a second.
 /// </summary>
-internal sealed class ReadyCheck(QuorumNode quorumNode) : IHealthCheck
+internal sealed class ReadyCheck(QuorumNode node) : IHealthCheck
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
-
-    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
-        CheckReadyAsync(quorumNode, context.Registration.FailureStatus, cancellationToken);
 
     /// <summary>
     /// Checks that the node can reach a leader and has caught up with the log. Other problems of the node make the result degraded, not
     /// unhealthy.
     /// </summary>
-    public static async Task<HealthCheckResult> CheckReadyAsync(
-        QuorumNode node, HealthStatus failureStatus, CancellationToken cancellationToken)
+    public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
+        var failureStatus = context.Registration.FailureStatus;
         if (node.Status.GetOwnProblems().FirstOrDefault(problem => problem.Is(ProblemKind.Starting)) is { } start)
             return new(failureStatus, start.ToString());
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

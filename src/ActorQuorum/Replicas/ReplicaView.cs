@@ -76,6 +76,8 @@ internal sealed class ReplicaView(
 
     public IReadOnlyList<MemberInfo> FirstMembers => election.FirstMembers;
 
+    public IEnumerable<MemberInfo> OtherMembers => Members.Where(member => member.Id != Self);
+
     public IEnumerable<MemberId> Voters => Members.Where(member => !member.IsLearner).Select(member => member.Id);
 
     public int QuorumSize => (Voters.Count() / 2) + 1;

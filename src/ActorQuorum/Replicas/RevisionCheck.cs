@@ -45,7 +45,6 @@ internal sealed class RevisionCheck
     private long _replayEnd;
     private long _firstIndex = 1;
     private long _lastIndex;
-    private volatile bool _isInDoubt;
 
     public RevisionCheck(RevisionHintFile? hintFile, long appliedIndex, long revision, long lastLogIndex)
     {
@@ -62,11 +61,7 @@ internal sealed class RevisionCheck
     /// Whether this node's state may have diverged. A mismatch with the leader sets this at once, and <c>StateRepair</c> then
     /// consults the other members.
     /// </summary>
-    public bool IsInDoubt
-    {
-        get => _isInDoubt;
-        set => _isInDoubt = value;
-    }
+    public volatile bool IsInDoubt;
 
     /// <summary>The mark of the last applied entry, or null if it must not be compared.</summary>
     public RevisionMark? Newest
@@ -177,7 +172,7 @@ internal sealed class RevisionCheck
         {
             // While in doubt, drop all saved marks, because they may be wrong and a correct replay would then stop the node. During a
             // replay, add no marks, because the replay can still turn out to be wrong.
-            if (_isInDoubt) _savedMarks.Clear();
+            if (IsInDoubt) _savedMarks.Clear();
             else if (_lastIndex >= _replayEnd && Newest is { } newest && newest.Revision != _savedMarks.LastOrDefault()?.Revision)
                 _savedMarks.Add(newest);
             if (_savedMarks.Count > MaxSavedMarks) _savedMarks.RemoveAt(0);
@@ -203,11 +198,11 @@ internal sealed class RevisionCheck
     {
         var own = Find(mark.Index);
         if (own == 0) return;
-        if (own != mark.Revision && mark.IsFromLeader && !_isInDoubt)
+        if (own != mark.Revision && mark.IsFromLeader && !IsInDoubt)
         {
             // Earlier agreements must not clear this new doubt.
             _agreements.Clear();
-            _isInDoubt = true;
+            IsInDoubt = true;
         }
 
         _agreements[mark.Member] = own == mark.Revision;

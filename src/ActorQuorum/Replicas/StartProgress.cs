@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using Microsoft.Extensions.Logging;
 
@@ -28,7 +27,7 @@ internal static class RecoveredEntries
 /// and then catches up with the entries that it has missed. All timestamps are measured from the first call of <see cref="Update"/>.
 /// </remarks>
 internal sealed class StartProgress(
-    ReplicaView replica, ElectionOptions electionOptions, WritableLifecycleStatus lifecycleStatus, ValueStore? valueStore,
+    ReplicaView replica, ElectionOptions electionOptions, WritableLifecycleStatus lifecycleStatus,
     ProblemRegistry problems, ILogger logger, bool isLongReplay)
 {
     public static readonly TimeSpan LogPeriod = TimeSpan.FromSeconds(3);
@@ -93,7 +92,7 @@ internal sealed class StartProgress(
         else _lastLeaderlessAt = now;
 
         // Neither cause of blocking applies: no unreadable value (Values.Blocking), and no failed snapshot installation (CannotCatchUp).
-        if (valueStore?.Blocking is null && !replica.CannotCatchUp) _unblockedAt = now;
+        if (replica.Values?.Blocking is null && !replica.CannotCatchUp) _unblockedAt = now;
 
         // Stop waiting for a blocked node, which reports its own problem and must finish starting to accept the operator's commands.
         var isBlocked = now - _unblockedAt > _gracePeriod;

@@ -7,7 +7,6 @@ namespace ActorQuorum.Replicas;
 internal sealed class WritableStorageStatus(PublishedState initialState)
 {
     private volatile PublishedState _state = initialState;
-    private volatile DiskSpace _diskSpace;
 
     public event Action? StatePublished;
 
@@ -22,7 +21,7 @@ internal sealed class WritableStorageStatus(PublishedState initialState)
         }
     }
 
-    public DiskSpace DiskSpace { get => _diskSpace; set => _diskSpace = value; }
+    public volatile DiskSpace DiskSpace;
 
     public long LogSizeBytes { get; set; }
 

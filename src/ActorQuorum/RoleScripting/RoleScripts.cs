@@ -11,15 +11,11 @@ namespace ActorQuorum.RoleScripting;
 /// current role. An on-leader script is stopped when its leadership ends. Reporting a change never blocks.
 /// </remarks>
 #pragma warning disable CA1001 // A CancellationTokenSource without a timer holds only memory.
-internal sealed class RoleScripts
+internal sealed class RoleScripts(
+    string node, RoleScript? onLeader, RoleScript? onFollower, Func<RoleScript, ScriptRole, CancellationToken, Task> run, ILogger logger)
 #pragma warning restore CA1001
 {
     private readonly Lock _gate = new();
-    private readonly string _node;
-    private readonly RoleScript? _onLeader;
-    private readonly RoleScript? _onFollower;
-    private readonly Func<RoleScript, ScriptRole, CancellationToken, Task> _run;
-    private readonly ILogger _logger;
 
     private ScriptRole? _latestRole;
     private ScriptRole? _lastRunRole;
@@ -28,11 +24,6 @@ internal sealed class RoleScripts
     private int _skippedChanges;
     private bool _isWorking;
     private bool _isStopped;
-
-    public RoleScripts(
-        string node, RoleScript? onLeader, RoleScript? onFollower, Func<RoleScript, ScriptRole, CancellationToken, Task> run,
-        ILogger logger) =>
-        (_node, _onLeader, _onFollower, _run, _logger) = (node, onLeader, onFollower, run, logger);
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -115,18 +106,18 @@ internal sealed class RoleScripts
         for (ScriptRole? role = first; role is not null; role = TakeNextRole())
         {
             // Run on-follower before terminating the processes of on-leader, because it may stop them more gracefully.
-            if (!role.IsLeader && _onFollower is not null)
-                await TryAsync(_onFollower, () => _run(_onFollower, role, CancellationToken.None)).ConfigureAwait(false);
-            if (_onLeader is null) continue;
-            await TryAsync(_onLeader, TerminateLeaderProcesses).ConfigureAwait(false);
-            if (role.IsLeader) await TryAsync(_onLeader, () => LeadAsync(_onLeader, role, _leadershipEnded.Token)).ConfigureAwait(false);
+            if (!role.IsLeader && onFollower is not null)
+                await TryAsync(onFollower, () => run(onFollower, role, CancellationToken.None)).ConfigureAwait(false);
+            if (onLeader is null) continue;
+            await TryAsync(onLeader, TerminateLeaderProcesses).ConfigureAwait(false);
+            if (role.IsLeader) await TryAsync(onLeader, () => LeadAsync(onLeader, role, _leadershipEnded.Token)).ConfigureAwait(false);
         }
     }
 
     private async Task LeadAsync(RoleScript script, ScriptRole role, CancellationToken leadership)
     {
         await LeaderDelay.WaitAsync(role.StartDelay, Time, leadership).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!leadership.IsCancellationRequested) await _run(script, role, leadership).ConfigureAwait(false);
+        if (!leadership.IsCancellationRequested) await run(script, role, leadership).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -145,9 +136,9 @@ internal sealed class RoleScripts
         }
 
         if (skippedChanges > 0)
-            _logger.LogWarning(
+            logger.LogWarning(
                 "{Node} changed its role {Count} more times while a script was running. Scripts run only for the latest role",
-                _node, skippedChanges);
+                node, skippedChanges);
         return next;
     }
 
@@ -161,7 +152,7 @@ internal sealed class RoleScripts
         catch (Exception cause)
 #pragma warning restore CA1031
         {
-            _logger.LogError(cause, "{Node} {Script}: running {Path} failed: {Cause}", _node, script.Name, script.Path, cause.Message);
+            logger.LogError(cause, "{Node} {Script}: running {Path} failed: {Cause}", node, script.Name, script.Path, cause.Message);
         }
     }
 }

@@ -20,7 +20,8 @@ internal sealed class ReplicationLagMonitor(ReplicaView replica, ProblemRegistry
     /// A follower that has been silent for longer counts as down rather than lagging, and is reported as a connection problem instead.
     /// </summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    private readonly Throttle _checkThrottle = new(TimeSpan.FromSeconds(1));
 
     /// <summary>The commit index at each check of the last <see cref="MaxLag"/>.</summary>
     private readonly Queue<(TimeSpan Time, long Index)> _recentCommits = [];
@@ -31,7 +32,6 @@ internal sealed class ReplicationLagMonitor(ReplicaView replica, ProblemRegistry
 
     /// <summary>When each follower was last caught up or down. Counting from then gives a returning follower time to catch up.</summary>
     private Dictionary<MemberId, TimeSpan> _notBehindAt = [];
-    private TimeSpan _nextAt;
 
     public void OnLeaderApplied(long index) => _leaderAppliedIndex = index;
 
@@ -40,8 +40,7 @@ internal sealed class ReplicationLagMonitor(ReplicaView replica, ProblemRegistry
 
     public void Check(long ownCommitIndex, IReadOnlyList<Progress> followers, TimeSpan now)
     {
-        if (now < _nextAt) return;
-        _nextAt = now + s_period;
+        if (!_checkThrottle.Allows(now)) return;
         var commitIndex = Math.Max(ownCommitIndex, _leaderAppliedIndex);
         _recentCommits.Enqueue((now, commitIndex));
         while (now - _recentCommits.Peek().Time >= MaxLag) _overdueIndex = _recentCommits.Dequeue().Index;

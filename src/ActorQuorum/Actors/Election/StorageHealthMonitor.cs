@@ -19,10 +19,9 @@ internal sealed class StorageHealthMonitor(
     ReplicaView replica, OriginStamp? originStamp, Action<ulong>? replaceDirectory, ProblemRegistry problems, ILogger logger)
 {
     /// <summary>How long to wait before requesting a new data directory again, because the restart that replaces it can fail.</summary>
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
+    private readonly Throttle _replacementThrottle = new(TimeSpan.FromSeconds(10));
 
     private readonly Dictionary<MemberId, MemberHealthIssue> _logged = [];
-    private TimeSpan _nextReplacement;
     private MemberHealthIssue _reportedFault;
     private TimeSpan? _nextStamp;
     private Task _stamping = Task.CompletedTask;
@@ -32,8 +31,7 @@ internal sealed class StorageHealthMonitor(
         ReportSlowDisk(core.SlowDisk, now);
         if (core.HealthIssue != _reportedFault) ReportOwnFault(core.HealthIssue);
         if (originStamp is { } stamp) CheckOrigin(core, stamp, now);
-        if (!core.NeedsNewDirectory || now < _nextReplacement) return;
-        _nextReplacement = now + s_retryPause;
+        if (!core.NeedsNewDirectory || !_replacementThrottle.Allows(now)) return;
         replaceDirectory?.Invoke(core.KnownIncarnation);
     }
 

@@ -19,7 +19,6 @@ internal sealed class IndexMaintenance
     private readonly ValueStore _values;
     private readonly IndexMerger _merger;
     private readonly IndexSpaceManager _space;
-    private readonly IndexReclaimer _reclaimer;
     private readonly IndexRepairer _repairer;
     private readonly IndexScrubber _scrubber;
     private readonly IndexRepairServer _repairServer;
@@ -33,7 +32,7 @@ internal sealed class IndexMaintenance
         _space = new(
             host, replica.View, replica.MaintenanceStatus, replica.Store.Files.IndexChanges, _values, replica.Disk, disk, taker,
             _merger);
-        _reclaimer = new(
+        Reclaimer = new(
             host, replica.View, _values, replica.Disk, replica.StorageLogger, disk, taker, _merger, valueReclaimer);
         _repairer = new(
             host, replica.View, replica.Options.Limits, replica.Health, replica.Store.Files.IndexChanges, replica.Peers,
@@ -44,7 +43,7 @@ internal sealed class IndexMaintenance
         _repairServer = new(replica.View, replica.Options.Limits, replica.Peers, disk, _values);
     }
 
-    public IndexReclaimer Reclaimer => _reclaimer;
+    public IndexReclaimer Reclaimer { get; }
 
     public void Handle(FromPeer received)
     {
@@ -56,7 +55,7 @@ internal sealed class IndexMaintenance
     {
         if (_values.Files.IsEmpty) return;
         _space.Continue();
-        _reclaimer.Continue();
+        Reclaimer.Continue();
         _repairer.Continue(isReceivingSnapshot);
         _merger.Continue(isPaused: _repairer.IsActive);
         _scrubber.Continue(isReceivingSnapshot);

@@ -231,7 +231,7 @@ internal sealed class IndexMerger(
             if (failure is not null) OnFailed(failure);
             if (step.Outputs is null) return;
             indexEdits.Add(step, published: () => host.Maintenance.Tell(NodeTick.Instance));
-            host.Storage.Tell(IndexAdvanced.Instance);
+            host.Storage.Tell(new IndexAdvanced());
         });
     }
 
@@ -253,7 +253,7 @@ internal sealed class IndexMerger(
     {
         // The step can replace a corrupt file before IndexScrubber has noticed it. Until the next snapshot, a restart would return to it.
         if (_step!.Inputs.OfType<SortedRun>().SelectMany(run => run.Files).Any(file => file.File.IsCorrupt))
-            host.Storage.Tell(FilesReplaced.Instance);
+            host.Storage.Tell(new FilesReplaced());
         _step = null;
         _mover!.OnPublished();
         if (_beginsSweep) _sweep?.HasBegun = true;

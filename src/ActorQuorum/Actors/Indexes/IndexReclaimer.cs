@@ -30,13 +30,13 @@ internal sealed class IndexReclaimer(
     ActorHost host, ReplicaView replica, ValueStore values, DiskSpaceAccount? diskSpace, ILogger logger, MaintenanceDiskQueue disk,
     SnapshotTaker taker, IndexMerger merger, ValueReclaimer valueReclaimer)
 {
-    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_minPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMinutes(1);
 
     /// <summary>The retry delay after a failed sweep. It is short, because other processes may free disk space at any time.</summary>
     private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(2);
 
+    private readonly Throttle _checkThrottle = new(TimeSpan.FromMilliseconds(250));
     private ReclaimCycle? _cycle;
 
     /// <summary>
@@ -52,7 +52,6 @@ internal sealed class IndexReclaimer(
     /// <summary>The size of the index without its garbage, at the start of the current merge into the oldest run.</summary>
     private long? _liveBytesAtStart;
     private bool _isBusy;
-    private TimeSpan _nextCheck;
     private TimeSpan _endedAt;
     private TimeSpan _pause;
 
@@ -76,8 +75,7 @@ internal sealed class IndexReclaimer(
 
     public void Continue()
     {
-        if (_isBusy || host.Now < _nextCheck) return;
-        _nextCheck = host.Now + s_period;
+        if (_isBusy || !_checkThrottle.Allows(host.Now)) return;
         _liveBytesAtStart = merger.IsMergingOldest ? _liveBytesAtStart ?? LiveBytes : null;
         if (_cycle?.Sweep is { } sweep)
         {
@@ -133,7 +131,7 @@ internal sealed class IndexReclaimer(
     {
         if (!IsInFiles(index, cycle.Revision))
         {
-            if (taker.InProgressIndex is null) host.Storage.Tell(ValuesMoved.Instance);
+            if (taker.InProgressIndex is null) host.Storage.Tell(new ValuesMoved());
             return;
         }
 
@@ -164,7 +162,7 @@ internal sealed class IndexReclaimer(
         if (hasGained || (isComplete && cycle.IsNeeded)) _pause = s_minPause;
         else if (cycle.Sweep is { HasSucceeded: false }) _pause = s_pauseAfterFailure;
         else _pause = TimeSpan.FromTicks(Math.Clamp(2 * _pause.Ticks, s_minPause.Ticks, s_maxPause.Ticks));
-        host.Storage.Tell(ValuesMoved.Instance);
+        host.Storage.Tell(new ValuesMoved());
         if (!hasGained) return;
         _sweptCompaction = cycle.Compaction;
         logger.LogInformation(

@@ -68,7 +68,7 @@ internal sealed class IndexRepairer(
     public bool HasGivenUp => _failures >= MaxFailures;
 
     /// <summary>Whether any other member has an intact index, as far as this node knows, and so could send a snapshot.</summary>
-    public bool HasIntactPeer => replica.Members.Any(member => member.Id != replica.Self && !health.ReportsCorruptIndex(member.Id));
+    public bool HasIntactPeer => replica.OtherMembers.Any(member => !health.ReportsCorruptIndex(member.Id));
 
     public void Continue(bool isReceivingSnapshot)
     {
@@ -137,7 +137,7 @@ internal sealed class IndexRepairer(
         {
             // No other member can help. The operator will need aq recover, which must replay the entries after the newest snapshot without
             // the lost keys. Request a snapshot now (ValuesMoved does that), so that few such entries remain.
-            host.Storage.Tell(ValuesMoved.Instance);
+            host.Storage.Tell(new ValuesMoved());
             GiveUp();
         }
     }
@@ -157,7 +157,7 @@ internal sealed class IndexRepairer(
             return;
         }
 
-        foreach (var member in replica.Members.Where(member => member.Id != replica.Self && !_rejectedBy.Contains(member.Id)))
+        foreach (var member in replica.OtherMembers.Where(member => !_rejectedBy.Contains(member.Id)))
         {
             if (health.GetSupportedLevel(member.Id) is null || !peers.Send(member.Id, request)) continue;
             _request = (member.Id, host.Now);
@@ -166,7 +166,7 @@ internal sealed class IndexRepairer(
 
         // No member supplied the page, perhaps because they have compacted the old revision at which our SSTables end. Request a snapshot,
         // which flushes newer revisions to the SSTables, so that the next attempt asks for a revision that the others still have.
-        host.Storage.Tell(ValuesMoved.Instance);
+        host.Storage.Tell(new ValuesMoved());
         Fail();
     }
 
@@ -195,8 +195,8 @@ internal sealed class IndexRepairer(
                 repair.Dispose();
                 _awaitsPublication = false;
             });
-            host.Storage.Tell(IndexAdvanced.Instance);
-            host.Storage.Tell(FilesReplaced.Instance);
+            host.Storage.Tell(new IndexAdvanced());
+            host.Storage.Tell(new FilesReplaced());
             logger.LogInformation(
                 "{Node} has repaired a corrupt index file with {Bytes} bytes from other members.", replica.Name, repair.ReceivedBytes);
         });
@@ -208,7 +208,7 @@ internal sealed class IndexRepairer(
     private bool WaitForMemtableFlush()
     {
         // During a replay, a node takes no snapshot unless it is asked to.
-        if (_waitingSince is null) host.Storage.Tell(SnapshotRequested.Instance);
+        if (_waitingSince is null) host.Storage.Tell(new SnapshotRequested());
         _waitingSince ??= host.Now;
         return host.Now - _waitingSince < s_maxFlushWait && !replica.IsMaintenanceBlocked;
     }

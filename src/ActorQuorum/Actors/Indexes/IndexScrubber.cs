@@ -54,7 +54,7 @@ internal sealed class IndexScrubber(
 
         // A merge that had already read the corrupt file can replace it without a repair. Until the next snapshot, a restart would
         // return to that file.
-        if (corrupt is null && _reportedFile is not null) host.Storage.Tell(FilesReplaced.Instance);
+        if (corrupt is null && _reportedFile is not null) host.Storage.Tell(new FilesReplaced());
         _reportedFile = corrupt;
         _reportedRemedy = remedy;
         maintenanceStatus.NeedsFullSnapshot = corrupt is not null && repairer.HasGivenUp;
@@ -102,8 +102,7 @@ internal sealed class IndexScrubber(
             return;
         }
 
-        var intact = replica.Members.Where(member => !member.IsLearner).Select(member => member.Id)
-            .Where(id => health.GetSupportedLevel(id) is not null && !health.ReportsCorruptIndex(id)).ToList();
+        var intact = replica.Voters.Where(id => health.GetSupportedLevel(id) is not null && !health.ReportsCorruptIndex(id)).ToList();
         if (intact.Count > 0) host.Election.Tell(new HandOver(intact[_leadershipTransfers++ % intact.Count]));
     }
 

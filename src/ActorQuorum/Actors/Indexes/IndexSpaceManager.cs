@@ -29,17 +29,15 @@ internal sealed class IndexSpaceManager(
     /// <summary>Once the replaced files add up to this many full-size SSTables, a snapshot is requested immediately.</summary>
     private const int MaxReplacedFiles = 2;
 
-    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
-
     /// <summary>How long finished merge steps wait for a regular snapshot before one is requested.</summary>
     private static readonly TimeSpan s_snapshotDelay = TimeSpan.FromSeconds(5);
 
+    private readonly Throttle _checkThrottle = new(TimeSpan.FromMilliseconds(250));
     private long _checkedCompaction = CompactedRevision.None;
     private bool _isBusy;
 
     /// <summary>Limits measuring to once per period.</summary>
     private bool _canMeasure = true;
-    private TimeSpan _nextCheck;
 
     /// <summary>Since when the index's SSTables have differed from those that the newest snapshot lists, or null.</summary>
     private TimeSpan? _unlistedSince;
@@ -62,9 +60,8 @@ internal sealed class IndexSpaceManager(
             _canMeasure = false;
             Run(() => Measure(index));
         }
-        else if (host.Now >= _nextCheck)
+        else if (_checkThrottle.Allows(host.Now))
         {
-            _nextCheck = host.Now + s_period;
             _canMeasure = true;
             CheckFiles();
         }
@@ -78,7 +75,7 @@ internal sealed class IndexSpaceManager(
             {
                 var history = index.MeasureHistory();
                 indexEdits.Add(current => current.SetMeasured(index, history));
-                host.Storage.Tell(IndexAdvanced.Instance);
+                host.Storage.Tell(new IndexAdvanced());
             }
 
             if (_checkedCompaction != index.Oldest) maintenanceStatus.CompactedLargeDelete = HasLargeDelete(index) ? index.Oldest : 0;
@@ -153,7 +150,7 @@ internal sealed class IndexSpaceManager(
         _unlistedSince = null;
 
         // Both messages request a snapshot. FilesReplaced skips the usual pause between snapshots.
-        host.Storage.Tell(isUrgent ? FilesReplaced.Instance : ValuesMoved.Instance);
+        host.Storage.Tell(isUrgent ? new FilesReplaced() : new ValuesMoved());
     }
 
     private void Run(Action work)

@@ -20,7 +20,9 @@ namespace ActorQuorum.Actors.Maintenance;
 /// checks the remaining files. The check runs on the same thread that deletes files, so it never mistakes the node's own deletions for a
 /// loss (docs/internals/storage.md, "Files that disappear").
 /// </remarks>
-internal sealed class DataFileMonitor
+internal sealed class DataFileMonitor(
+    ActorHost host, ReplicaView replica, NodeOptions options, CheckTimes checkTimes, RevisionCheck revisions, Action? restart,
+    ILogger logger, MaintenanceDiskQueue disk, SnapshotTaker taker, DirectoryGuard guard)
 {
     /// <summary>One check opens at most this many value files. The next one continues with the others.</summary>
     private const int ValueFilesPerCheck = 64;
@@ -33,17 +35,7 @@ internal sealed class DataFileMonitor
     /// <summary>How long the node keeps running after its snapshot file was lost, if it fails to write a new one. It then stops.</summary>
     private static readonly TimeSpan s_maxWithoutSnapshot = TimeSpan.FromSeconds(5);
 
-    private readonly ReplicaView _replica;
-    private readonly ValueStore? _valueStore;
-    private readonly CheckTimes _checkTimes;
-    private readonly RevisionCheck _revisions;
-    private readonly Action? _restart;
-    private readonly ILogger _logger;
-    private readonly ActorHost _host;
-    private readonly MaintenanceDiskQueue _disk;
-    private readonly SnapshotTaker _taker;
-    private readonly DirectoryGuard _guard;
-    private readonly FileFingerprints _valueFiles;
+    private readonly FileFingerprints _valueFiles = new(disk.Snapshots.Files);
 
     /// <summary>The change that was last handled for each path, so that it is handled only once.</summary>
     private readonly Dictionary<string, string> _reported = [];
@@ -54,21 +46,9 @@ internal sealed class DataFileMonitor
     private bool _isBusy;
     private bool _isReplaying;
 
-    public DataFileMonitor(
-        ActorHost host, ReplicaView replica, NodeOptions options, ValueStore? valueStore, CheckTimes checkTimes, RevisionCheck revisions,
-        Action? restart, ILogger logger, MaintenanceDiskQueue disk, SnapshotTaker taker, DirectoryGuard guard)
+    /// <summary>Schedules the first check, and lets the guard explain any failure of the node that a lost file has caused.</summary>
+    public void Start()
     {
-        _replica = replica;
-        _valueStore = valueStore;
-        _checkTimes = checkTimes;
-        _revisions = revisions;
-        _restart = restart;
-        _logger = logger;
-        _host = host;
-        _disk = disk;
-        _taker = taker;
-        _guard = guard;
-        _valueFiles = new(disk.Snapshots.Files);
         host.Lifetime.Explain = failure => guard.Explain(failure, isOnlyMember: replica.Members.Count == 1);
         host.MaintenanceDueAt = TimeSpan.Zero;
 
@@ -81,46 +61,46 @@ internal sealed class DataFileMonitor
 
     public void Continue()
     {
-        if (_isBusy || _replica.IsStopping || _host.Now < _host.MaintenanceDueAt) return;
-        if (_disk.Snapshots.Newest is not null) _lostSnapshot = null;
-        if (_lostSnapshot is var (loss, at) && _taker.InProgressIndex is null && _host.Now - at > s_maxWithoutSnapshot) throw loss;
-        (_isBusy, _host.MaintenanceDueAt) = (true, _host.Now + s_period);
-        _disk.Run(Check, () => _isBusy = false);
+        if (_isBusy || replica.IsStopping || host.Now < host.MaintenanceDueAt) return;
+        if (disk.Snapshots.Newest is not null) _lostSnapshot = null;
+        if (_lostSnapshot is var (loss, at) && taker.InProgressIndex is null && host.Now - at > s_maxWithoutSnapshot) throw loss;
+        (_isBusy, host.MaintenanceDueAt) = (true, host.Now + s_period);
+        disk.Run(Check, () => _isBusy = false);
     }
 
     private void Check()
     {
-        foreach (var path in _guard.Check())
-            _logger.LogWarning("{Node} has rewritten {Path}, because the file was deleted or changed.", _replica.Name, path);
+        foreach (var path in guard.Check())
+            logger.LogWarning("{Node} has rewritten {Path}, because the file was deleted or changed.", replica.Name, path);
         DeleteLeftovers();
         CheckSnapshot();
-        if (!_isReplaying && _valueStore is { } values) CheckValueFiles(values);
-        _checkTimes.Save(_host.Time.GetUtcNow());
-        _revisions.Save();
+        if (!_isReplaying && replica.Values is { } values) CheckValueFiles(values);
+        checkTimes.Save(host.Time.GetUtcNow());
+        revisions.Save();
     }
 
     private void DeleteLeftovers()
     {
         List<string> held =
-            [.. _guard.DeleteLeftovers(), .. _disk.Snapshots.DeleteLeftovers(), .. _valueStore?.Files.Leftovers.Retry() ?? []];
+            [.. guard.DeleteLeftovers(), .. disk.Snapshots.DeleteLeftovers(), .. replica.Values?.Files.Leftovers.Retry() ?? []];
         _heldChecks = held.Count == 0 ? 0 : _heldChecks + 1;
         if (_heldChecks == 0 || _heldChecks % HeldChecksPerWarning != 0) return;
-        _logger.LogWarning(
+        logger.LogWarning(
             "{Node} cannot free space, because another program keeps {Path} open, or the file is read-only. Close that program.",
-            _replica.Name, held[0]);
+            replica.Name, held[0]);
     }
 
     private void CheckSnapshot()
     {
-        if (_disk.Snapshots.Newest is not { } newest) return;
-        if (!ReferenceEquals(_snapshot?.File, newest)) _snapshot = (newest, new(_disk.Snapshots.Files));
+        if (disk.Snapshots.Newest is not { } newest) return;
+        if (!ReferenceEquals(_snapshot?.File, newest)) _snapshot = (newest, new(disk.Snapshots.Files));
         if (_snapshot!.Value.Fingerprints.FindChange(newest.Path, newest.SizeBytes) is not { } change) return;
-        _logger.LogWarning("{Node} is taking a new snapshot, because {Path} {Change}.", _replica.Name, newest.Path, change);
-        _lostSnapshot = (new(newest.Path, change), _host.Now);
-        _disk.Snapshots.Files.CreateDirectory(_disk.Snapshots.Directory);
-        _disk.Snapshots.Discard(newest);
-        _host.Storage.Tell(new SnapshotNeeded(newest.Header.Index));
-        _host.Storage.Tell(SnapshotRequested.Instance);
+        logger.LogWarning("{Node} is taking a new snapshot, because {Path} {Change}.", replica.Name, newest.Path, change);
+        _lostSnapshot = (new(newest.Path, change), host.Now);
+        disk.Snapshots.Files.CreateDirectory(disk.Snapshots.Directory);
+        disk.Snapshots.Discard(newest);
+        host.Storage.Tell(new SnapshotNeeded(newest.Header.Index));
+        host.Storage.Tell(new SnapshotRequested());
     }
 
     /// <summary>
@@ -129,7 +109,7 @@ internal sealed class DataFileMonitor
     private void CheckValueFiles(ValueStore values)
     {
         var files = values.Files.All.Where(file => !file.IsMissing && file.State != ValueFileState.Retired)
-            .Concat(_replica.State.View.Index.Older.Files.Select(run => run.File).Where(file => !file.IsMissing))
+            .Concat(replica.State.View.Index.Older.Files.Select(run => run.File).Where(file => !file.IsMissing))
             .Select(file => (File: file, Path: values.Files.GetPath(file.Number))).ToList();
         _valueFiles.KeepOnly(files.Select(file => file.Path));
         foreach (var path in _reported.Keys.Except(files.Select(file => file.Path)).ToList()) _reported.Remove(path);
@@ -150,8 +130,8 @@ internal sealed class DataFileMonitor
             if (change is null) continue;
             _reported[path] = change;
             if (file.IsIndex) continue;
-            _logger.LogWarning(
-                "{Node} found that {Path} {Change}. It will ask the other members for the corrupt values.", _replica.Name, path, change);
+            logger.LogWarning(
+                "{Node} found that {Path} {Change}. It will ask the other members for the corrupt values.", replica.Name, path, change);
         }
     }
 
@@ -161,13 +141,13 @@ internal sealed class DataFileMonitor
     /// </summary>
     private bool TryReplay(ValueFile file, string change)
     {
-        var hasNewValues = file.AppendHandle is not null || !_disk.Snapshots.RefersTo(file.Number);
-        if (!hasNewValues || _restart is null || _replica.Members.Count > 1) return false;
-        _logger.LogWarning(
+        var hasNewValues = file.AppendHandle is not null || !disk.Snapshots.RefersTo(file.Number);
+        if (!hasNewValues || restart is null || replica.Members.Count > 1) return false;
+        logger.LogWarning(
             "{Node} found that {Path} {Change}. It is restarting to rebuild the values since its last snapshot from its log.",
-            _replica.Name, _valueStore!.Files.GetPath(file.Number), change);
+            replica.Name, replica.Values!.Files.GetPath(file.Number), change);
         _isReplaying = true;
-        _restart();
+        restart();
         return true;
     }
 }

@@ -24,20 +24,11 @@ namespace ActorQuorum.Actors.Maintenance;
 /// <item>When none of them is left on disk, it publishes the purged revision (docs/internals/storage.md, "Purging").</item>
 /// </list>
 /// </remarks>
-internal sealed class FilePurger
+internal sealed class FilePurger(
+    ActorHost host, ReplicaView replica, NodeOptions options, WritableMaintenanceStatus maintenanceStatus, ValueStore? valueStore,
+    ILogStore logStore, ILogger logger, MaintenanceDiskQueue disk, ValueReclaimer? valueReclaimer, IndexReclaimer? indexReclaimer)
 {
-    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
-
-    private readonly ReplicaView _replica;
-    private readonly NodeOptions _options;
-    private readonly WritableMaintenanceStatus _maintenanceStatus;
-    private readonly ValueStore? _valueStore;
-    private readonly ILogStore _log;
-    private readonly ILogger _logger;
-    private readonly ActorHost _host;
-    private readonly MaintenanceDiskQueue _disk;
-    private readonly ValueReclaimer? _values;
-    private readonly IndexReclaimer? _index;
+    private readonly Throttle _checkThrottle = new(TimeSpan.FromMilliseconds(250));
     private long _wantedRevision;
 
     /// <summary>The revision of the purge in progress, or of the last one.</summary>
@@ -45,45 +36,26 @@ internal sealed class FilePurger
     private OldFiles? _oldFiles;
     private long _trimmedIndex;
     private bool _isWaitingForDisk;
-    private TimeSpan _nextCheck;
 
-    public FilePurger(
-        ActorHost host, ReplicaView replica, NodeOptions options, WritableMaintenanceStatus maintenanceStatus, ValueStore? valueStore,
-        ILogStore log, ILogger logger, MaintenanceDiskQueue disk, ValueReclaimer? values, IndexReclaimer? index)
-    {
-        _replica = replica;
-        _options = options;
-        _maintenanceStatus = maintenanceStatus;
-        _valueStore = valueStore;
-        _log = log;
-        _logger = logger;
-        _host = host;
-        _disk = disk;
-        _values = values;
-        _index = index;
-        index?.IsSweepNeeded = IsSweepNeeded;
-    }
+    public bool IsBusy => _wantedRevision > replica.PurgedRevision;
 
-    public bool IsBusy => _wantedRevision > _replica.PurgedRevision;
-
-    private bool IsPurging => _purgingRevision > _replica.PurgedRevision;
+    private bool IsPurging => _purgingRevision > replica.PurgedRevision;
 
     /// <summary>
     /// Whether step 1 is done. An index on disk drops versions in a sweep (a merge of all its SSTables), and one in memory frees them
     /// directly.
     /// </summary>
     private bool HasDroppedVersions =>
-        _replica.State.View.Index.HasFiles ? _index!.SweptJournals >= _purgingRevision : !_replica.State.IsFreeing;
+        replica.State.View.Index.HasFiles ? indexReclaimer!.SweptJournals >= _purgingRevision : !replica.State.IsFreeing;
 
     /// <summary>Requests a purge up to a revision. A running purge completes first, so that frequent requests cannot starve it.</summary>
     public void Request(long revision) => _wantedRevision = revision;
 
     public void Continue()
     {
-        if (!IsBusy || _isWaitingForDisk || _host.Now < _nextCheck) return;
-        _nextCheck = _host.Now + s_period;
+        if (!IsBusy || _isWaitingForDisk || !_checkThrottle.Allows(host.Now)) return;
         if (!IsPurging) _purgingRevision = _wantedRevision;
-        if (_log is not WriteAheadLog log) End();
+        if (logStore is not WriteAheadLog log) End();
         else if (_oldFiles is { } old) CheckProgress(log, old);
         else if (HasDroppedVersions) MarkOldFiles(log);
     }
@@ -91,11 +63,11 @@ internal sealed class FilePurger
     /// <summary>
     /// Returns whether the purge needs a sweep: first to drop the deleted versions, and later to replace the old SSTables.
     /// </summary>
-    private bool IsSweepNeeded()
+    public bool IsSweepNeeded()
     {
         if (!IsPurging) return false;
         if (_oldFiles is not { } old) return !HasDroppedVersions;
-        return _replica.State.View.Index.Older.Files.Any(file => file.File.Number <= old.LastNumber);
+        return replica.State.View.Index.Older.Files.Any(file => file.File.Number <= old.LastNumber);
     }
 
     /// <summary>
@@ -107,17 +79,17 @@ internal sealed class FilePurger
         Run(
             () =>
             {
-                _valueStore?.WriteBuffer.WriteAll();
-                _valueStore?.Writer.Seal();
+                valueStore?.WriteBuffer.WriteAll();
+                valueStore?.Writer.Seal();
 
                 // The disk is too full for the buffered values, so try again at the next check.
-                if (_valueStore is { WriteBuffer: { IsDiskFull: true, SizeBytes: > 0 } }) return;
-                old = new(_valueStore?.Files.ListDirectory().DefaultIfEmpty().Max() ?? 0, log.EndSegment(), _replica.State.AppliedIndex);
+                if (valueStore is { WriteBuffer: { IsDiskFull: true, SizeBytes: > 0 } }) return;
+                old = new(valueStore?.Files.ListDirectory().DefaultIfEmpty().Max() ?? 0, log.EndSegment(), replica.State.AppliedIndex);
             },
             () =>
             {
                 _oldFiles = old;
-                _values?.EmptiesUpTo = old?.LastNumber ?? 0;
+                valueReclaimer?.EmptiesUpTo = old?.LastNumber ?? 0;
             });
     }
 
@@ -130,16 +102,16 @@ internal sealed class FilePurger
             {
                 hasOldSegment = log.HasSegmentUpTo(old.LastSegment);
                 hasOtherFiles = !TryDeleteReplacedState() || HasSnapshotUpTo(old.LastIndex)
-                    || _valueStore?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
+                    || valueStore?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
                 if (hasOldSegment || hasOtherFiles) return;
 
                 // A power loss would bring deleted files back. The log flushes its own deletions.
-                _valueStore?.Files.FlushDirectory();
-                _disk.Snapshots.Files.FlushDirectory(_disk.Snapshots.Directory);
+                valueStore?.Files.FlushDirectory();
+                disk.Snapshots.Files.FlushDirectory(disk.Snapshots.Directory);
             },
             () =>
             {
-                if (hasOldSegment || (_disk.Snapshots.Newest?.Header.Index ?? 0) <= old.LastIndex) TrimLog(old);
+                if (hasOldSegment || (disk.Snapshots.Newest?.Header.Index ?? 0) <= old.LastIndex) TrimLog(old);
                 else if (!hasOtherFiles) End();
             });
     }
@@ -149,8 +121,8 @@ internal sealed class FilePurger
     /// </summary>
     private bool TryDeleteReplacedState()
     {
-        var files = _disk.Snapshots.Files;
-        var root = _options.DataDirectory;
+        var files = disk.Snapshots.Files;
+        var root = options.DataDirectory;
         if (!files.List(root).Contains(DivergedStateBackup.FileName)) return true;
         if (!files.TryDelete(Path.Combine(root, DivergedStateBackup.FileName))) return false;
         files.FlushDirectory(root);
@@ -161,7 +133,7 @@ internal sealed class FilePurger
     /// Returns whether an old snapshot remains. Unfinished snapshots and transfers count too, because their names do not reveal their
     /// content.
     /// </summary>
-    private bool HasSnapshotUpTo(long index) => _disk.Snapshots.Files.List(_disk.Snapshots.Directory).Any(name =>
+    private bool HasSnapshotUpTo(long index) => disk.Snapshots.Files.List(disk.Snapshots.Directory).Any(name =>
         SnapshotFiles.ParseIndex(name) <= index
         || name.EndsWith(SnapshotFiles.PartSuffix, StringComparison.Ordinal)
         || name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal));
@@ -173,27 +145,27 @@ internal sealed class FilePurger
     /// </summary>
     private void TrimLog(OldFiles old)
     {
-        var appliedIndex = _replica.State.AppliedIndex;
-        var isTrimming = _trimmedIndex > (_disk.Snapshots.Newest?.Header.Index ?? 0);
+        var appliedIndex = replica.State.AppliedIndex;
+        var isTrimming = _trimmedIndex > (disk.Snapshots.Newest?.Header.Index ?? 0);
         if (isTrimming || appliedIndex <= Math.Max(old.LastIndex, _trimmedIndex)) return;
         _trimmedIndex = appliedIndex;
-        _host.Election.Tell(new EntryUnusable(appliedIndex));
-        _host.Storage.Tell(new SnapshotNeeded(appliedIndex));
+        host.Election.Tell(new EntryUnusable(appliedIndex));
+        host.Storage.Tell(new SnapshotNeeded(appliedIndex));
     }
 
     private void End()
     {
         _oldFiles = null;
-        _values?.EmptiesUpTo = 0;
-        _maintenanceStatus.PurgedRevision = _purgingRevision;
-        _logger.LogInformation(
-            "{Node} has purged its files of the events that were deleted before revision {Revision}.", _replica.Name, _purgingRevision);
+        valueReclaimer?.EmptiesUpTo = 0;
+        maintenanceStatus.PurgedRevision = _purgingRevision;
+        logger.LogInformation(
+            "{Node} has purged its files of the events that were deleted before revision {Revision}.", replica.Name, _purgingRevision);
     }
 
     private void Run(Action work, Action then)
     {
         _isWaitingForDisk = true;
-        _disk.Run(work, () =>
+        disk.Run(work, () =>
         {
             _isWaitingForDisk = false;
             then();

@@ -29,7 +29,8 @@ internal interface IHandlerJob
 /// continues on a new thread. The queue has no limit of its own, because <see cref="ProcessorGate"/> and <see cref="OutcomeCheck"/> limit
 /// the jobs that they add.
 /// </remarks>
-internal sealed class HandlerThread : IDisposable
+internal sealed class HandlerThread(
+    ActorHost host, ReplicaView replica, NodeOptions options, SnapshotFiles? snapshotFiles, ProblemRegistry problems) : IDisposable
 {
     public const string Name = "handlers";
 
@@ -46,8 +47,6 @@ internal sealed class HandlerThread : IDisposable
     /// </summary>
     private static readonly TimeSpan s_hungCommandPause = TimeSpan.FromMinutes(1);
 
-    private readonly ActorHost _host;
-    private readonly TimeSpan _maxTickTime;
     private readonly Lock _gate = new();
     private readonly Queue<IHandlerJob> _jobs = new();
     private readonly List<RunningCall> _hung = [];
@@ -55,21 +54,12 @@ internal sealed class HandlerThread : IDisposable
     private RunningCall? _call;
     private int _urgentJobs;
 
-    public HandlerThread(ActorHost host, ReplicaView replica, NodeOptions options, SnapshotFiles? snapshotFiles, ProblemRegistry problems)
-    {
-        _host = host;
-        _maxTickTime = options.Election.Timeout;
-        TimeLimit = new(Math.Max(s_minTimeLimit.Ticks, (options.Limits.RequestTimeout - s_responseTime).Ticks));
-        CrashMarker = new(snapshotFiles?.Files, options.DataDirectory);
-        Problems = new(host, replica, problems);
-    }
-
-    public TimeSpan TimeLimit { get; }
+    public TimeSpan TimeLimit { get; } = new(Math.Max(s_minTimeLimit.Ticks, (options.Limits.RequestTimeout - s_responseTime).Ticks));
 
     /// <summary>Records the running call in a file, so that a restarted node does not repeat a call that crashed the process.</summary>
-    public HandlerCrashMarker CrashMarker { get; }
+    public HandlerCrashMarker CrashMarker { get; } = new(snapshotFiles?.Files, options.DataDirectory);
 
-    public ProcessorProblems Problems { get; }
+    public ProcessorProblems Problems { get; } = new(host, replica, problems);
 
     /// <summary>Whether an urgent job is queued or running. The other jobs should then make no further calls.</summary>
     public bool HasUrgentJob => Volatile.Read(ref _urgentJobs) > 0;
@@ -88,7 +78,7 @@ internal sealed class HandlerThread : IDisposable
         lock (_gate)
         {
             return _hung.Count > 0 && FindHungCalls(processor, payload) is [_, .., var last]
-                && _host.Now - last.CountedUntil < s_hungCommandPause;
+                && host.Now - last.CountedUntil < s_hungCommandPause;
         }
     }
 
@@ -108,7 +98,7 @@ internal sealed class HandlerThread : IDisposable
     /// </summary>
     public T Call<T>(string processor, ReadOnlyMemory<byte> payload, Func<T> call)
     {
-        var running = new RunningCall(processor, payload) { CountedUntil = _host.Now };
+        var running = new RunningCall(processor, payload) { CountedUntil = host.Now };
         lock (_gate) _call = running;
         try
         {
@@ -129,15 +119,15 @@ internal sealed class HandlerThread : IDisposable
         lock (_gate)
         {
             if (_call is not { } call) return;
-            var now = _host.Now;
-            call.Duration += TimeSpan.FromTicks(Math.Min((now - call.CountedUntil).Ticks, _maxTickTime.Ticks));
+            var now = host.Now;
+            call.Duration += TimeSpan.FromTicks(Math.Min((now - call.CountedUntil).Ticks, options.Election.Timeout.Ticks));
             call.CountedUntil = now;
             if (call.Duration < TimeLimit) return;
             _call = null;
             _hung.Add(call);
             Problems.OnHung(call.Processor, TimeLimit);
             _thread!.Abandon();
-            _thread = _host.StartDiskThread(Name);
+            _thread = host.StartDiskThread(Name);
             _thread.Run(write: CrashMarker.End, flush: static () => { }, done: () => EndJob(hasHung: true));
         }
     }
@@ -169,7 +159,7 @@ internal sealed class HandlerThread : IDisposable
         var isComplete = false;
 
         // A disk thread serves as the dedicated thread, because the simulator runs it in virtual time. A job has nothing to flush.
-        _thread ??= _host.StartDiskThread(Name);
+        _thread ??= host.StartDiskThread(Name);
         _thread.Run(write: () => isComplete = TryRun(job), flush: static () => { }, done: () =>
         {
             if (isComplete) EndJob(hasHung: false);

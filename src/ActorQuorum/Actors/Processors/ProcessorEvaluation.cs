@@ -24,7 +24,7 @@ namespace ActorQuorum.Actors.Processors;
 /// </remarks>
 internal sealed class ProcessorEvaluation(
     ActorHost host, ReplicaView replica, LimitOptions limits, WriteDeduplicator deduplicator, ProcessorSet processors,
-    ValueStore? valueStore, HandlerThread thread, PublishedState state, ReadOnlyMemory<byte>[] commands) : IHandlerJob
+    HandlerThread thread, PublishedState state, ReadOnlyMemory<byte>[] commands) : IHandlerJob
 {
     public const int MaxCommands = 256;
 
@@ -124,7 +124,7 @@ internal sealed class ProcessorEvaluation(
         catch (ValueUnavailableException failure)
         {
             // If no member has the value any more, the command fails for good. Otherwise the value may still be repaired.
-            return failure.Value is { } value && valueStore!.RepairQueue.Lost.Contains(value) ? Fail(Rejection.ValueLost) : null;
+            return failure.Value is { } value && replica.Values!.RepairQueue.Lost.Contains(value) ? Fail(Rejection.ValueLost) : null;
         }
     }
 

@@ -4,7 +4,6 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
@@ -30,7 +29,7 @@ namespace ActorQuorum.Actors.Processors;
 /// </remarks>
 internal sealed class ProcessorGate(
     ActorHost host, ReplicaView replica, LimitOptions limits, WriteDeduplicator deduplicator, ProcessorSet processors,
-    ValueStore? valueStore, RaftCore core, HandlerThread thread, Action<Propose> append)
+    RaftCore core, HandlerThread thread, Action<Propose> append)
 {
     /// <summary>The request ID of a proposal for which nothing waits.</summary>
     private const long NoRequest = long.MinValue;
@@ -154,7 +153,7 @@ internal sealed class ProcessorGate(
         _isEvaluating = true;
         _isCurrent = true;
         var commands = _commands.Take(ProcessorEvaluation.MaxCommands).Select(command => command.Proposal.Payload);
-        thread.Add(new ProcessorEvaluation(host, replica, limits, deduplicator, processors, valueStore, thread, state, [.. commands]));
+        thread.Add(new ProcessorEvaluation(host, replica, limits, deduplicator, processors, thread, state, [.. commands]));
     }
 
     private void AppendOutcomes(ProcessorEvaluation evaluation)

@@ -18,11 +18,6 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     private long _maintenanceDueAt = long.MaxValue;
     private long _coreDueAt;
     private long _skippedTime;
-    private volatile bool _isQuorumFar;
-    private volatile bool _isStorageBusy;
-    private volatile bool _isMaintenanceBusy;
-    private volatile bool _areValuesBeingWritten;
-    private volatile bool _hasDeclinedCommitNotice;
 
     public TimeProvider Time => time;
 
@@ -58,16 +53,16 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     /// <summary>
     /// Whether this leader's commit latency is dominated by the network. Batches are then pipelined instead of waiting for each other.
     /// </summary>
-    public bool IsQuorumFar { get => _isQuorumFar; set => _isQuorumFar = value; }
+    public volatile bool IsQuorumFar;
 
     /// <summary>
     /// Whether the <see cref="StorageActor"/> needs a tick. That actor sets the flag after each mailbox batch, and the
     /// <see cref="ClockActor"/> clears it.
     /// </summary>
-    public bool IsStorageBusy { get => _isStorageBusy; set => _isStorageBusy = value; }
+    public volatile bool IsStorageBusy;
 
     /// <summary>Whether the <see cref="MaintenanceActor"/> needs a tick. It works like <see cref="IsStorageBusy"/>.</summary>
-    public bool IsMaintenanceBusy { get => _isMaintenanceBusy; set => _isMaintenanceBusy = value; }
+    public volatile bool IsMaintenanceBusy;
 
     /// <summary>The time at which the <see cref="MaintenanceActor"/> needs a tick even if it is idle.</summary>
     public TimeSpan MaintenanceDueAt
@@ -94,14 +89,10 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     /// Whether the <see cref="MaintenanceActor"/> already knows that new values are waiting to be written to value files. The
     /// <see cref="StorageActor"/> sets this flag when it wakes that actor, so that it sends only one wake-up message.
     /// </summary>
-    public bool AreValuesBeingWritten
-    {
-        get => _areValuesBeingWritten;
-        set => _areValuesBeingWritten = value;
-    }
+    public volatile bool AreValuesBeingWritten;
 
     /// <summary>Whether this follower has told the leader that nobody waits for its latest entries. The ElectionActor sets it.</summary>
-    public bool HasDeclinedCommitNotice { get => _hasDeclinedCommitNotice; set => _hasDeclinedCommitNotice = value; }
+    public volatile bool HasDeclinedCommitNotice;
 
     /// <summary>The approximate size of each actor's mailbox.</summary>
     public IEnumerable<(string Actor, int Waiting)> Mailboxes =>

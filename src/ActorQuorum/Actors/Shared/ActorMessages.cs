@@ -79,18 +79,12 @@ internal sealed record ApplyMore
 }
 
 /// <summary>A background job has produced a change to the LSM tree's files, which the state machine should publish.</summary>
-internal sealed record IndexAdvanced
-{
-    public static IndexAdvanced Instance { get; } = new();
-}
+internal sealed record IndexAdvanced;
 
 /// <summary>A snapshot was written or abandoned.</summary>
 internal sealed record SnapshotEnded(TimeSpan Duration);
 
-internal sealed record SnapshotRequested
-{
-    public static SnapshotRequested Instance { get; } = new();
-}
+internal sealed record SnapshotRequested;
 
 /// <summary>This node's state has diverged, and must be replaced by a snapshot from the leader.</summary>
 internal sealed record LeaderStateRequired;
@@ -104,19 +98,13 @@ internal sealed record StopStorage(Action Stopped);
 /// <summary>
 /// Requests an immediate snapshot, because SSTables that a merge has replaced can be deleted only when no snapshot lists them.
 /// </summary>
-internal sealed record FilesReplaced
-{
-    public static FilesReplaced Instance { get; } = new();
-}
+internal sealed record FilesReplaced;
 
 /// <summary>
 /// Requests a snapshot after the usual pause between snapshots. The typical reason is that values were moved to other files, and the
 /// snapshot must record their new locations.
 /// </summary>
-internal sealed record ValuesMoved
-{
-    public static ValuesMoved Instance { get; } = new();
-}
+internal sealed record ValuesMoved;
 
 /// <summary>The applied entry at this index is unreadable or must be removed from the log, so a snapshot must cover it.</summary>
 internal sealed record SnapshotNeeded(long Index);

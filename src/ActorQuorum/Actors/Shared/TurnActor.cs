@@ -8,19 +8,12 @@ namespace ActorQuorum.Actors.Shared;
 /// messages up to a limit, and then performs their combined side effects in <see cref="EndTurn"/>, such as one disk write for all of them
 /// (group commit). An exception stops the whole node.
 /// </summary>
-internal abstract class TurnActor : ActorBase
+internal abstract class TurnActor(ActorHost host, int turnLimit) : ActorBase
 {
-    private readonly ActorHost _host;
-    private readonly ActorCell _cell;
-    private readonly int _limit;
+    private readonly ActorCell _cell = (ActorCell)Context;
     private int _remainingInTurn;
 
-    protected TurnActor(ActorHost host, int turnLimit)
-    {
-        _host = host;
-        _limit = turnLimit;
-        _cell = (ActorCell)Context;
-    }
+    protected ActorHost Host => host;
 
     protected abstract void Handle(object message);
 
@@ -42,11 +35,11 @@ internal abstract class TurnActor : ActorBase
 
     protected sealed override bool Receive(object message)
     {
-        if (_host.Lifetime.HasEnded) return true;
+        if (host.Lifetime.HasEnded) return true;
         try
         {
             if (_remainingInTurn == 0)
-                _remainingInTurn = _host.LimitTurn?.Invoke(_cell.NumberOfMessages + CountItems(message)) ?? _limit;
+                _remainingInTurn = host.LimitTurn?.Invoke(_cell.NumberOfMessages + CountItems(message)) ?? turnLimit;
             Handle(message);
             if (--_remainingInTurn > 0 && _cell.HasMessages) return true;
             _remainingInTurn = 0;
@@ -56,7 +49,7 @@ internal abstract class TurnActor : ActorBase
         catch (Exception cause)
 #pragma warning restore CA1031
         {
-            _host.Lifetime.Fail(cause);
+            host.Lifetime.Fail(cause);
         }
 
         return true;

@@ -21,8 +21,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// </remarks>
 internal sealed class ReceivedSnapshot(
     ReplicaView replica, StorageOptions storageOptions, CommandSet commandSet, Func<KeyValueView?, KeyValueRestore> beginRestore,
-    ValueStore? valueStore, SnapshotFiles? snapshotFiles, Action? restart, MaintenanceDiskQueue disk, TransferSpaceReclaimer space,
-    IncomingTransfer incoming)
+    SnapshotFiles? snapshotFiles, Action? restart, MaintenanceDiskQueue disk, TransferSpaceReclaimer space, IncomingTransfer incoming)
     : IStateRestore
 {
     private readonly string _path = disk.Snapshots.GetPartPath(incoming.Offer.Transfer, "-new");
@@ -49,9 +48,9 @@ internal sealed class ReceivedSnapshot(
     /// Returns the local snapshot on which an incremental transfer can build, or null. The newest snapshot qualifies if it lists SSTables,
     /// the key index is intact, no value is lost or blocks the state machine, no replacement snapshot is awaited, and all its files exist.
     /// </summary>
-    public static (SnapshotFile Snapshot, SSTableManifest Keys)? FindBase(ReplicaView view, SnapshotFiles? files, ValueStore? values) =>
+    public static (SnapshotFile Snapshot, SSTableManifest Keys)? FindBase(ReplicaView view, SnapshotFiles? files) =>
         files?.Newest is { References.Keys: SSTableManifest { Runs.CorruptFile: null } keys } snapshot && !view.IsIndexCorrupt
-        && values is { Blocking: null, RepairQueue.Lost: { Count: 0, WantedSnapshotIndex: 0 } }
+        && view.Values is { Blocking: null, RepairQueue.Lost: { Count: 0, WantedSnapshotIndex: 0 } } values
         && snapshot.References.Files.All(number => values.Files.Find(number) is { IsMissing: false })
             ? (snapshot, keys)
             : null;
@@ -71,15 +70,15 @@ internal sealed class ReceivedSnapshot(
         if (header.HasReferences) throw reader.CorruptionError("it refers to the value files of a data directory");
 
         // Seal the open value file, because the new state can reuse only complete and durable files.
-        valueStore?.Writer.Seal();
-        _values = valueStore is { } values ? new(values, RequireFreeSpace) : null;
+        replica.Values?.Writer.Seal();
+        _values = replica.Values is { } values ? new(values, RequireFreeSpace) : null;
         var state = StateHeader.Read(reader, commandSet.SupportedLevel);
         if (state.HasManifest) throw reader.CorruptionError("it refers to the index files of a data directory");
 
         // The leader sets Since only if it keeps its keys in SSTables: to the base revision for an incremental transfer, and to zero for a
         // full one. Such keys are streamed into local SSTables, except that a node without a disk loads a full transfer into memory.
         if (state.Since > 0 || (state.Since == 0 && _values is not null)) return ImportKeys(reader, state);
-        var import = new SnapshotImport(reader, state, current.View.Index, _values, valueStore?.Options.InlineBytes ?? 0);
+        var import = new SnapshotImport(reader, state, current.View.Index, _values, replica.Values?.Options.InlineBytes ?? 0);
         Header = header with { HasReferences = import.HasReferences };
         Write(import.CopyTo);
 
@@ -118,11 +117,11 @@ internal sealed class ReceivedSnapshot(
     /// </summary>
     private string? ImportKeys(SnapshotReader reader, StateHeader state)
     {
-        var baseSnapshot = state.Since > 0 ? FindBase(replica, snapshotFiles, valueStore) : null;
+        var baseSnapshot = state.Since > 0 ? FindBase(replica, snapshotFiles) : null;
         if (state.Since > 0
             && !(baseSnapshot?.Keys.Header.Revision >= state.Since && baseSnapshot.Value.Snapshot.Header.Index <= reader.Header.Index))
             return $"it has only the changes after revision {state.Since}, which do not continue this node's snapshot";
-        var values = valueStore!;
+        var values = replica.Values!;
         foreach (var number in baseSnapshot?.Snapshot.References!.Files ?? []) _values!.Share(values.Files.Find(number)!);
         _keys = new(values, _values!, state, baseSnapshot?.Keys, replica.State.View.Index)
         {
@@ -169,7 +168,7 @@ internal sealed class ReceivedSnapshot(
     {
         _restore = beginRestore(replica.IsDivergent ? null : current);
         using var reader = new SnapshotReader(disk.Snapshots.Files.OpenRead(_path), _path, withHash: false);
-        SnapshotFile.ReadState(reader, _restore, valueStore, []);
+        SnapshotFile.ReadState(reader, _restore, replica.Values, []);
     }
 
     /// <summary>

@@ -25,17 +25,16 @@ internal sealed class SnapshotExporter(ActorHost host, ReplicaView replica, ILog
     /// <summary>The maximum number of exported snapshots on disk or in memory, including superseded ones.</summary>
     private const int MaxExportedSnapshots = 2;
 
-    /// <summary>How often to check whether the disk has space to keep a superseded snapshot that is still being read.</summary>
-    private static readonly TimeSpan SpaceCheckPeriod = TimeSpan.FromSeconds(1);
-
     private static readonly TimeSpan s_startTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How often to check whether the disk has space to keep a superseded snapshot that is still being read.</summary>
+    private readonly Throttle _spaceCheckThrottle = new(TimeSpan.FromSeconds(1));
 
     private readonly List<ExportRequest> _awaitingStart = [];
     private readonly List<ExportRequest> _awaitingWrite = [];
     private readonly List<ExportRequest> _awaitingSize = [];
     private readonly List<SnapshotExport> _exports = [];
     private TimeSpan _waitingSince;
-    private TimeSpan _nextSpaceCheck;
 
     public bool HasWaiting => _awaitingStart.Count > 0;
 
@@ -64,7 +63,7 @@ internal sealed class SnapshotExporter(ActorHost host, ReplicaView replica, ILog
         // All waiting callers get the same snapshot, which is started after their requests arrived.
         if (_awaitingStart.Count == 0) _waitingSince = host.Now;
         _awaitingStart.Add(request);
-        host.Storage.Tell(SnapshotRequested.Instance);
+        host.Storage.Tell(new SnapshotRequested());
     }
 
     public void OnExportCancelled(ExportRequest request)
@@ -108,8 +107,7 @@ internal sealed class SnapshotExporter(ActorHost host, ReplicaView replica, ILog
     {
         // A requested snapshot normally starts immediately, so a timeout means that the node has not applied any entries yet.
         if (_awaitingStart.Count > 0 && taker.InProgressIndex is null && host.Now - _waitingSince > s_startTimeout) FailWaiting();
-        if (!HasSupersededExports || host.Now < _nextSpaceCheck) return;
-        _nextSpaceCheck = host.Now + SpaceCheckPeriod;
+        if (!HasSupersededExports || !_spaceCheckThrottle.Allows(host.Now)) return;
         var hasSpace = true;
         disk.Run(() => hasSpace = disk.HasFreeSpace(0), () =>
         {

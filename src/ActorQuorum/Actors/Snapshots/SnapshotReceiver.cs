@@ -30,7 +30,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// </remarks>
 internal sealed class SnapshotReceiver(
     ActorHost host, ReplicaView replica, StorageOptions storageOptions, CommandSet commandSet,
-    Func<KeyValueView?, KeyValueRestore> beginRestore, ValueStore? valueStore, SnapshotFiles? snapshotFiles, DiskSpaceAccount? diskSpace,
+    Func<KeyValueView?, KeyValueRestore> beginRestore, SnapshotFiles? snapshotFiles, DiskSpaceAccount? diskSpace,
     IPeers peers, Action? restart, ILogger logger, MaintenanceDiskQueue disk, TransferSpaceReclaimer space, CatchUpMonitor catchUp)
 {
     // A transfer is stored as several part files. Each part can be deleted once its values are copied to value files, so the conversion
@@ -61,7 +61,7 @@ internal sealed class SnapshotReceiver(
 
     public void OnBaseWanted(MemberId from)
     {
-        var found = _lackedSpaceForIncremental ? null : ReceivedSnapshot.FindBase(replica, snapshotFiles, valueStore);
+        var found = _lackedSpaceForIncremental ? null : ReceivedSnapshot.FindBase(replica, snapshotFiles);
         _hasReportedBase = found is not null;
         peers.Send(from, new SnapshotBase(found?.Snapshot.Header.Index ?? 0, found?.Keys.Header.Revision ?? 0));
     }
@@ -257,7 +257,7 @@ internal sealed class SnapshotReceiver(
     private void Verify(IncomingTransfer incoming)
     {
         var received = new ReceivedSnapshot(
-            replica, storageOptions, commandSet, beginRestore, valueStore, snapshotFiles, restart, disk, space, incoming);
+            replica, storageOptions, commandSet, beginRestore, snapshotFiles, restart, disk, space, incoming);
 
         // The parts are about to be converted into files that the disk budget already counts.
         diskSpace?.TransferBytes = 0;
@@ -304,8 +304,8 @@ internal sealed class SnapshotReceiver(
             // anyway, because its state machine cannot continue or its state is unusable.
             host.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Received!.Header.Metadata)
             {
-                IsNeededToApply = valueStore?.Blocking is not null
-                    || valueStore?.RepairQueue.Lost.WantedSnapshotIndex > 0,
+                IsNeededToApply = replica.Values?.Blocking is not null
+                    || replica.Values?.RepairQueue.Lost.WantedSnapshotIndex > 0,
                 IsStateDamaged = replica.IsStateUnusable,
             });
         }
@@ -337,7 +337,7 @@ internal sealed class SnapshotReceiver(
         host.Storage.Tell(new InstallState(received, received.Header.Metadata));
 
         // Request a new local snapshot, in the self-contained format that can serve as a backup.
-        if (received.HasUnusedFormat) host.Storage.Tell(ValuesMoved.Instance);
+        if (received.HasUnusedFormat) host.Storage.Tell(new ValuesMoved());
         disk.CleanUp();
     }
 

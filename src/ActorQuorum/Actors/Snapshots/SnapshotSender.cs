@@ -118,7 +118,7 @@ internal sealed class SnapshotSender(
             }
         }
 
-        if (isMissing) host.Storage.Tell(SnapshotRequested.Instance);
+        if (isMissing) host.Storage.Tell(new SnapshotRequested());
     }
 
     /// <summary>Fails the transfers that were waiting for a new snapshot.</summary>

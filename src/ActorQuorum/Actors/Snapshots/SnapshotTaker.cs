@@ -22,7 +22,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// file is locked, only the snapshot fails and the node keeps running.
 /// </remarks>
 internal sealed class SnapshotTaker(
-    ActorHost host, ReplicaView replica, StorageOptions storageOptions, SnapshotOptions snapshotOptions, ValueStore? valueStore,
+    ActorHost host, ReplicaView replica, StorageOptions storageOptions, SnapshotOptions snapshotOptions,
     SnapshotFiles? snapshotFiles, DiskSpaceAccount? diskSpace, ILogger logger, MaintenanceDiskQueue disk,
     BlockedMaintenanceReporter blocked)
 {
@@ -32,11 +32,9 @@ internal sealed class SnapshotTaker(
     /// </summary>
     private const long ProgressBytes = 96 << 20;
 
-    private static readonly TimeSpan s_warningPause = TimeSpan.FromMinutes(1);
-
+    private readonly Throttle _warningThrottle = new(TimeSpan.FromMinutes(1));
     private readonly ByteRateLimiter _writeRate = new(snapshotOptions.RateBytes);
     private SnapshotDraft? _draft;
-    private TimeSpan _nextWarning;
     private long _previousIndex = replica.FirstSnapshot.Index;
 
     /// <summary>Raised with the new snapshot.</summary>
@@ -95,7 +93,7 @@ internal sealed class SnapshotTaker(
     {
         if (draft.Writer is null)
         {
-            if (draft.Header.HasReferences) valueStore!.WriteBuffer.WriteAll();
+            if (draft.Header.HasReferences) replica.Values!.WriteBuffer.WriteAll();
             RequireFreeSpace(draft, 0);
             draft.Writer = disk.Snapshots.Begin(draft.Header);
             draft.Writer.RequireFreeSpace = bytes => RequireFreeSpace(draft, bytes);
@@ -122,7 +120,7 @@ internal sealed class SnapshotTaker(
     private void RequireFreeSpace(SnapshotDraft draft, long bytes)
     {
         var listsFiles = replica.State.View.Index.HasFiles;
-        var keptBytes = listsFiles ? valueStore!.Options.ManifestReserveBytes : storageOptions.ReserveBytes / 2;
+        var keptBytes = listsFiles ? replica.Values!.Options.ManifestReserveBytes : storageOptions.ReserveBytes / 2;
         if (!disk.LeavesFree(bytes, keptBytes)) throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Header.Index));
     }
 
@@ -131,7 +129,7 @@ internal sealed class SnapshotTaker(
         if (draft.HasMore && draft.UnflushedBytes < MaintenanceDiskQueue.FlushBytes) return;
 
         // The values must be durable before a snapshot that refers to them replaces the log.
-        if (!draft.HasMore && draft.Header.HasReferences) valueStore!.Writer.Flush();
+        if (!draft.HasMore && draft.Header.HasReferences) replica.Values!.Writer.Flush();
         draft.Writer!.Flush();
         draft.UnflushedBytes = 0;
     }
@@ -197,9 +195,8 @@ internal sealed class SnapshotTaker(
         draft.Capture.Dispose();
         draft.Writer?.Dispose();
         disk.Run(() => disk.Snapshots.Leftovers.Delete(disk.Snapshots.GetTempPath(draft.Header.Metadata.Index)));
-        if (host.Now >= _nextWarning)
+        if (_warningThrottle.Allows(host.Now))
         {
-            _nextWarning = host.Now + s_warningPause;
             logger.LogWarning(
                 "{Node} could not finish a snapshot: {Reason}. It will retry later, and its log keeps growing until then.",
                 replica.Name, why);

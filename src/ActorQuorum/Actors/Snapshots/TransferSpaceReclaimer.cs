@@ -15,7 +15,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// the deleted files are treated as corrupt.
 /// </summary>
 internal sealed class TransferSpaceReclaimer(
-    ReplicaView replica, StorageOptions storageOptions, ValueStore? valueStore, DiskSpaceAccount? diskSpace, ILogger logger,
+    ReplicaView replica, StorageOptions storageOptions, DiskSpaceAccount? diskSpace, ILogger logger,
     MaintenanceDiskQueue disk)
 {
     /// <summary>
@@ -28,7 +28,7 @@ internal sealed class TransferSpaceReclaimer(
         replica.Core is { HealthIssue: not (MemberHealthIssue.LostEntries or MemberHealthIssue.Superseded) } core
         && (core.Leader, core.Term) == (from, offer.Term)
         && (core.LastIndex < offer.Index || core.LastTerm < offer.EntryTerm
-            || (valueStore is { Blocking: not null } && replica.State.AppliedIndex < offer.Index));
+            || (replica.Values is { Blocking: not null } && replica.State.AppliedIndex < offer.Index));
 
     /// <summary>
     /// Returns whether this many bytes are free, after deleting files if that is allowed and frees enough. Runs on the disk thread.
@@ -37,7 +37,7 @@ internal sealed class TransferSpaceReclaimer(
     {
         var freeBytes = disk.Snapshots.Files.GetFreeBytes(disk.Snapshots.Directory);
         if (freeBytes >= bytes) return true;
-        if (!incoming.MayDiscard || valueStore is not { } values) return false;
+        if (!incoming.MayDiscard || replica.Values is not { } values) return false;
         values.Writer.Seal();
         List<ValueFile> files =
             [.. values.Files.All.Concat(values.Files.Indexes).Where(file => file is { State: not ValueFileState.Open, IsMissing: false })];

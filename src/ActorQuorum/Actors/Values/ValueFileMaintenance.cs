@@ -21,7 +21,6 @@ internal sealed class ValueFileMaintenance
     private readonly ActorHost _host;
     private readonly MaintenanceDiskQueue _disk;
     private readonly ValueStore _values;
-    private readonly ValueReclaimer _reclaimer;
     private readonly ValueScrubber _scrubber;
     private readonly ValueRepairer _repairer;
     private readonly ValueRepairServer _repairServer;
@@ -35,7 +34,7 @@ internal sealed class ValueFileMaintenance
         _host = host;
         _disk = disk;
         _values = values;
-        _reclaimer = new(
+        Reclaimer = new(
             host, replica.View, replica.Options.Log, replica.MaintenanceStatus, replica.Disk, replica.StorageLogger, disk, taker, values);
         _scrubber = new(host, replica.View, replica.Options.Log, replica.Storage.Checks, disk, values);
         _repairer = new(host, replica.View, replica.Options, replica.Health, replica.Peers, replica.StorageLogger, disk, values);
@@ -50,7 +49,7 @@ internal sealed class ValueFileMaintenance
     /// </summary>
     public bool IsBusy => !_values.Files.IsEmpty || _values.WriteBuffer.HasBatch;
 
-    public ValueReclaimer Reclaimer => _reclaimer;
+    public ValueReclaimer Reclaimer { get; }
 
     public void Handle(FromPeer received)
     {
@@ -63,7 +62,7 @@ internal sealed class ValueFileMaintenance
         WriteNewValues();
         if (!_values.Files.IsEmpty || _view.ValueFilesBytes > 0)
         {
-            _reclaimer.Continue();
+            Reclaimer.Continue();
             _scrubber.Continue();
         }
 

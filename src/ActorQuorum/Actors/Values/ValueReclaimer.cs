@@ -131,7 +131,7 @@ internal sealed class ValueReclaimer(
             || (retired.Exists(file => newest.References?.Files.Contains(file.Number) == true)
                 && !(disk.Snapshots.IsBeingRead(newest) && newest.Header.Index == replica.State.AppliedIndex)))
         {
-            host.Storage.Tell(ValuesMoved.Instance);
+            host.Storage.Tell(new ValuesMoved());
         }
     }
 

@@ -49,11 +49,13 @@ internal sealed class ValueRepairer(
     private (KeyVersion? Version, long Term) _leadershipTransfer;
     private bool _isWriting;
     private TimeSpan _nextRetry;
-    private TimeSpan _nextUnblockAttempt;
+
+    /// <summary>Limits the attempts to get past a blocking value (snapshot requests and leadership transfers) to one per second.</summary>
+    private readonly Throttle _unblockThrottle = new(s_replyTimeout);
 
     public void Continue()
     {
-        if (values.RepairQueue.Lost.WantedSnapshotIndex is > 0 and var wanted && MayTryUnblocking())
+        if (values.RepairQueue.Lost.WantedSnapshotIndex is > 0 and var wanted && _unblockThrottle.Allows(host.Now))
             RequestSnapshot(wanted, successor: default);
         if (_failedFiles.Count > 0 && host.Now >= _nextRetry)
         {
@@ -92,7 +94,7 @@ internal sealed class ValueRepairer(
 
     private void RequestValues(List<Attempt> attempts)
     {
-        List<MemberId> others = [.. replica.Members.Select(member => member.Id).Where(id => id != replica.Self)];
+        List<MemberId> others = [.. replica.OtherMembers.Select(member => member.Id)];
         var suppliers = others.FindAll(id => health.GetSupportedLevel(id) is not null);
         if (suppliers.Count == 0 && others.Count > 0) return;
         foreach (var attempt in attempts.Where(attempt => suppliers.TrueForAll(attempt.RejectedBy.Contains))) GiveUp(attempt);
@@ -126,7 +128,7 @@ internal sealed class ValueRepairer(
             foreach (var attempt in attempts) End(attempt, isWritten);
             if (!isWritten) return;
             _log.Repaired();
-            host.Storage.Tell(ValuesMoved.Instance);
+            host.Storage.Tell(new ValuesMoved());
         });
     }
 
@@ -170,7 +172,7 @@ internal sealed class ValueRepairer(
 
         End(attempt, isRepaired: false);
         if (isStuck && attempt.CompactedBy.IsNone && attempt.RejectedBy.Count > 0) TransferLeadershipOnce(attempt.Version);
-        if (!isBlocking || attempt.CompactedBy.IsNone || !MayTryUnblocking()) return;
+        if (!isBlocking || attempt.CompactedBy.IsNone || !_unblockThrottle.Allows(host.Now)) return;
 
         // The member that compacted the value has already applied the entry that blocks this node, so a snapshot gets this node past that
         // entry.
@@ -195,17 +197,7 @@ internal sealed class ValueRepairer(
         var core = replica.Core;
         if (core.Leader != replica.Self) return;
         if (!blocking.IsSame(_leadershipTransfer.Version)) _leadershipTransfer = (blocking, core.Term);
-        if (_leadershipTransfer.Term == core.Term && MayTryUnblocking()) host.Election.Tell(HandOver.Instance);
-    }
-
-    /// <summary>
-    /// Rate-limits the attempts to get past a blocking value (snapshot requests and leadership transfers) to one per second.
-    /// </summary>
-    private bool MayTryUnblocking()
-    {
-        if (host.Now < _nextUnblockAttempt) return false;
-        _nextUnblockAttempt = host.Now + s_replyTimeout;
-        return true;
+        if (_leadershipTransfer.Term == core.Term && _unblockThrottle.Allows(host.Now)) host.Election.Tell(HandOver.Instance);
     }
 
     private void End(Attempt attempt, bool isRepaired)

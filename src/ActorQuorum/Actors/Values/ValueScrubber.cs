@@ -107,6 +107,6 @@ internal sealed class ValueScrubber(
         // The scan of the suspected files has ended. If it found no corrupt live value, the corruption may be in a compacted value to which
         // only the newest snapshot still refers, so request a new snapshot (ValuesMoved).
         (_suspects, _nextSuspects) = (null, host.Now + s_suspectPause);
-        if (!_hasFoundCorruption) host.Storage.Tell(ValuesMoved.Instance);
+        if (!_hasFoundCorruption) host.Storage.Tell(new ValuesMoved());
     }
 }

@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
@@ -28,7 +27,7 @@ namespace ActorQuorum.BackgroundTasks.Admission;
 /// </remarks>
 internal sealed class WriteAdmission(
     BackgroundTaskContext context, NodeOptions options, MemberHealthView health, WritableServiceStatus serviceStatus,
-    ValueStore? valueStore, DiskSpaceAccount? diskSpace, IPeers peers, long maxMemtableBytes, ProblemRegistry problems,
+    DiskSpaceAccount? diskSpace, IPeers peers, long maxMemtableBytes, ProblemRegistry problems,
     NodeMetrics metrics) : IBackgroundTask, IAdmissionCheck
 {
     private const long MinLockRateBytes = 64 << 10;
@@ -82,7 +81,7 @@ internal sealed class WriteAdmission(
     /// The size above which a delete is recorded as one range tombstone instead of a tombstone for each key, so that it needs almost no
     /// space.
     /// </summary>
-    private long RangeTombstoneThresholdBytes => valueStore?.Options.RangeTombstoneThresholdBytes ?? long.MaxValue;
+    private long RangeTombstoneThresholdBytes => context.Replica.Values?.Options.RangeTombstoneThresholdBytes ?? long.MaxValue;
 
     private IndexMaintenanceBacklog OwnBacklog
     {

@@ -10,19 +10,13 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 internal sealed class FileDescriptorMonitor(
     BackgroundTaskContext context, ProblemRegistry problems, FileDescriptorBudget descriptors) : IBackgroundTask
 {
-    private static readonly TimeSpan s_countPeriod = TimeSpan.FromSeconds(5);
-
-    private TimeSpan _nextCount;
+    private readonly Throttle _countThrottle = new(TimeSpan.FromSeconds(5));
     private int? _reportedUse;
 
     public void Tick()
     {
         if (!descriptors.IsLimited) return;
-        if (context.Now >= _nextCount)
-        {
-            _nextCount = context.Now + s_countPeriod;
-            descriptors.CountInBackground();
-        }
+        if (_countThrottle.Allows(context.Now)) descriptors.CountInBackground();
 
         int? used = descriptors.AvailableForClients < descriptors.Limit / 10 ? descriptors.Used : null;
         if (used == _reportedUse) return;

@@ -22,9 +22,7 @@ internal sealed class MachineProblems(
     private const long MinFreeBytes = 512L << 20;
     private const long MinOpenFiles = 1024;
 
-    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
-
-    private TimeSpan _nextCheck;
+    private readonly Throttle _checkThrottle = new(TimeSpan.FromSeconds(1));
 
     public static NodeProblem? CheckFlushes(string member, long count, double medianMs, double p99Ms) =>
         (count >= MinFlushesForP99 && p99Ms > MaxFlushP99Ms) || (count >= MinFlushesForMedian && medianMs > MaxFlushMedianMs)
@@ -45,8 +43,7 @@ internal sealed class MachineProblems(
 
     public void Tick()
     {
-        if (context.Now < _nextCheck) return;
-        _nextCheck = context.Now + s_period;
+        if (!_checkThrottle.Allows(context.Now)) return;
         var flushes = context.Replica.RecentFlushes.GetCounts(metrics.FsyncSeconds);
         var medianMs = 1000 * (DurationBuckets.Quantile(flushes, 0.5) ?? 0);
         var p99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0);

@@ -36,19 +36,17 @@ internal sealed class SpaceAlarms(
     /// </summary>
     public const int MaxKeys = 2_000_000_000;
 
-    private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
-
     /// <summary>How long a shortage report stays valid. This spans several report periods, because messages can be lost.</summary>
     private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
 
     private static readonly Hold s_awaitsSuccessor =
         new(QuorumError.NoSpace, "the leader's disk is nearly full, and no other member has taken over yet", CanWait: true);
 
+    private readonly Throttle _reportThrottle = new(TimeSpan.FromSeconds(1));
     private readonly DiskLimits _limits = new(context, storageOptions, health, diskSpace, peers, problems);
     private readonly SpaceProblem _problem = new(context, problems);
     private readonly ClusterAlarm _alarm = new(context, AlarmType.Nospace);
     private readonly SortedDictionary<MemberId, (Shortage Kind, TimeSpan ReportedAt)> _shortages = [];
-    private TimeSpan _nextReport;
     private TimeSpan _leaderSince;
     private bool _wasQuotaReached;
 
@@ -78,8 +76,7 @@ internal sealed class SpaceAlarms(
     public void Tick()
     {
         _limits.ReleaseUnusedReservations();
-        if (context.Now < _nextReport) return;
-        _nextReport = context.Now + s_reportPeriod;
+        if (!_reportThrottle.Allows(context.Now)) return;
         _limits.Update();
         Journals.Update();
 

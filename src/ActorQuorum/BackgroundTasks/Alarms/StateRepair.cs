@@ -35,16 +35,14 @@ internal sealed class StateRepair(
     BackgroundTaskContext context, WritableServiceStatus serviceStatus, WatchHub watches, SnapshotFiles? snapshotFiles, IPeers peers,
     RevisionCheck revisions, Action? restartEmpty, ProblemRegistry problems, ILogger logger) : IBackgroundTask
 {
-    private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(100);
-
     /// <summary>
     /// How long a member's poll response stays valid. It is also the delay before a repair, which gives the other members time to find out
     /// whether they differ from each other too.
     /// </summary>
     private static readonly TimeSpan s_responseLifetime = TimeSpan.FromSeconds(2);
 
+    private readonly Throttle _pollThrottle = new(TimeSpan.FromMilliseconds(100));
     private readonly Dictionary<MemberId, (bool IsServing, TimeSpan At)> _responses = [];
-    private TimeSpan _nextPollAt;
 
     /// <summary>
     /// When a majority first disagreed with this node. Only a repair resets it, because revisions can become equal again while the keys
@@ -86,8 +84,7 @@ internal sealed class StateRepair(
         revisions.KeepOnly(_responses.Keys);
         EvaluateResponses();
         PublishStatus();
-        if (context.Now < _nextPollAt) return;
-        _nextPollAt = context.Now + s_pollPeriod;
+        if (!_pollThrottle.Allows(context.Now)) return;
 
         // The request number is 0, because replies are not matched to requests.
         foreach (var member in context.MemberIds.Where(member => member != context.Self))

@@ -24,11 +24,9 @@ internal sealed class AutoCompaction(
     /// </summary>
     private const int MaxNewerKeys = 10_000;
 
-    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
-
+    private readonly Throttle _checkThrottle = new(TimeSpan.FromSeconds(1));
     private readonly CompactionSchedule _schedule = new(options.Compaction, getGaps);
     private readonly SingleFlightProposer _proposer = new(context);
-    private TimeSpan _nextCheckAt;
 
     /// <summary>
     /// The journal change that the next compaction will cover, when this node first saw it, and the store's key count at that time.
@@ -47,8 +45,7 @@ internal sealed class AutoCompaction(
 
     public void Tick()
     {
-        if (context.Now < _nextCheckAt) return;
-        _nextCheckAt = context.Now + s_period;
+        if (!_checkThrottle.Allows(context.Now)) return;
         var view = context.State.View;
         Compact(Math.Max(_schedule.FindDueRevision(context.Now, view.Revision, view.Compacted) ?? 0, RevisionToFreeSpace));
         CompactPastLargeDelete(view);

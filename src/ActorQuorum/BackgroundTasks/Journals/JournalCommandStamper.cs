@@ -3,6 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Auth;
 
@@ -25,10 +26,9 @@ internal sealed class JournalCommandStamper(
     /// The minimum interval between polls for the members' progress. Each reply can cause a waiting purge command to be stamped again,
     /// which polls again, so without a limit the polls would multiply.
     /// </summary>
-    private static readonly TimeSpan s_minPollInterval = TimeSpan.FromMilliseconds(10);
+    private readonly Throttle _pollThrottle = new(TimeSpan.FromMilliseconds(10));
 
     private readonly Dictionary<MemberId, long> _purgedRevisions = [];
-    private TimeSpan _nextPollAt;
 
     /// <summary>When a user other than root last started a purge, and the store's revision at that time.</summary>
     private (TimeSpan BegunAt, long Revision)? _lastUserPurge;
@@ -83,8 +83,7 @@ internal sealed class JournalCommandStamper(
     {
         _purgedRevisions[context.Self] = context.Replica.PurgedRevision;
         var unfinished = context.MemberIds.Where(member => _purgedRevisions.GetValueOrDefault(member) < purge.Revision).ToList();
-        if (context.Now < _nextPollAt) return unfinished.ConvertAll(context.NameOf);
-        _nextPollAt = context.Now + s_minPollInterval;
+        if (!_pollThrottle.Allows(context.Now)) return unfinished.ConvertAll(context.NameOf);
         foreach (var member in unfinished.Where(member => member != context.Self && peers.GetConnectionStatus(member).IsConnected))
             peers.Send(member, new SummaryRequest(0));
         return unfinished.ConvertAll(context.NameOf);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
@@ -24,7 +23,7 @@ internal sealed record MeasureSpace;
 /// problems (conditions reported to the operator), so that every member can show them. This works on any node, even without a leader.
 /// </summary>
 internal sealed class MemberStatusPoller(
-    BackgroundTaskContext context, MemberHealthView health, ValueStore? valueStore, DiskSpaceAccount? diskSpace, IPeers peers,
+    BackgroundTaskContext context, MemberHealthView health, DiskSpaceAccount? diskSpace, IPeers peers,
     RevisionCheck revisions, ProblemRegistry problems, NodeMetrics metrics) : IBackgroundTask
 {
     /// <summary>The maximum number of concurrent polls. Each open web page has at most one in progress.</summary>
@@ -113,8 +112,8 @@ internal sealed class MemberStatusPoller(
 
         // Number 0 matches no poll, so the reply counts as unsolicited.
         var report = new SummaryReply(0, Summarize());
-        foreach (var member in context.Replica.Members)
-            if (member.Id != context.Self && peers.GetConnectionStatus(member.Id).IsConnected)
+        foreach (var member in context.Replica.OtherMembers)
+            if (peers.GetConnectionStatus(member.Id).IsConnected)
                 peers.Send(member.Id, report);
     }
 
@@ -123,7 +122,7 @@ internal sealed class MemberStatusPoller(
         // An idle node does not measure its free space, so request a measurement for the next summary.
         context.Tell(new MeasureSpace());
         var (state, core) = (context.State, context.Replica.Core);
-        var (corrupt, repaired) = valueStore?.RepairQueue.Totals ?? default;
+        var (corrupt, repaired) = context.Replica.Values?.RepairQueue.Totals ?? default;
         return new()
         {
             Version = ProductVersion.Text,

@@ -28,16 +28,14 @@ internal sealed class UnhealthyMemberDrainer(
     /// </summary>
     private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(1.5);
 
-    private static readonly TimeSpan s_pollPeriod = TimeSpan.FromSeconds(1);
-
     private const int MaxDoublings = 5;
 
+    private readonly Throttle _pollThrottle = new(TimeSpan.FromSeconds(1));
     private TimeSpan? _unhealthySince;
     private TimeSpan? _lowOnSpaceSince;
     private TimeSpan _nextTransferAt;
     private int _attempts;
     private CatchUpProbe? _probe;
-    private TimeSpan _nextPollAt;
     private bool _doOthersHaveLeader;
 
     public void Tick()
@@ -71,9 +69,8 @@ internal sealed class UnhealthyMemberDrainer(
     private bool CheckCutOff()
     {
         if (!serviceStatus.IsLeaderlessWithQuorum) _doOthersHaveLeader = false;
-        else if (context.Now >= _nextPollAt)
+        else if (_pollThrottle.Allows(context.Now))
         {
-            _nextPollAt = context.Now + s_pollPeriod;
             context.Tell(new PollMemberStatus(
                 poll => _doOthersHaveLeader = poll.Members.Any(member => member.Summary is { Leader.IsNone: false })));
         }

@@ -31,7 +31,6 @@ internal sealed class AutomaticBackups
         "Put the backups back, or restart the node to take a new backup. To move backups elsewhere, use backup.command.";
 
     private static readonly TimeSpan s_tick = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_scanPeriod = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_firstRetry = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_maxRetry = TimeSpan.FromMinutes(15);
 
@@ -41,6 +40,7 @@ internal sealed class AutomaticBackups
     /// <summary>How long a stop waits for the command to be killed.</summary>
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
 
+    private readonly Throttle _scanThrottle = new(TimeSpan.FromSeconds(30));
     private readonly NodeOptions _options;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
@@ -57,7 +57,6 @@ internal sealed class AutomaticBackups
     private StoredBackup? _undelivered;
 
     private volatile string? _failure;
-    private TimeSpan _nextScanAt;
     private long _failureCount;
 
     /// <summary>
@@ -136,8 +135,7 @@ internal sealed class AutomaticBackups
 
     private async Task ScanFolderAsync()
     {
-        if (_last is not { } last || Now < _nextScanAt) return;
-        _nextScanAt = Now + s_scanPeriod;
+        if (_last is not { } last || !_scanThrottle.Allows(Now)) return;
         try
         {
             _folderState = await UseFolderAsync(() => ScanFolder(last)).ConfigureAwait(false);
@@ -280,10 +278,8 @@ internal sealed class AutomaticBackups
 
     private void Report(ProblemRegistry problems)
     {
-        if (FindOverdue() is { } overdue) problems.Set(overdue);
-        else problems.Clear(ProblemKind.BackupOverdue);
-        if (_folderState.LostData is { } earlier) problems.Set(DescribeLostData(earlier));
-        else problems.Clear(ProblemKind.BackupsOfOtherData);
+        problems.SetOrClear(ProblemKind.BackupOverdue, FindOverdue());
+        problems.SetOrClear(ProblemKind.BackupsOfOtherData, _folderState.LostData is { } earlier ? DescribeLostData(earlier) : null);
     }
 
     private NodeProblem? FindOverdue()

@@ -33,8 +33,7 @@ internal sealed class BackupCoverageMonitor(NodeOptions options, Func<BackupSour
     private void Check()
     {
         var (replica, _, problems) = getSource();
-        var coverage = replica.Members.Where(member => member.Id != replica.Self)
-            .Select(member => takesBackups(member.Id))
+        var coverage = replica.OtherMembers.Select(member => takesBackups(member.Id))
             .Append(options.Backup.Directory is not null).ToList();
         var isCovered = coverage.Contains(true);
         if (isCovered && _hasMarker != true)

@@ -29,7 +29,7 @@ internal static class NodeDiagnostics
             Certificates = { certificates.Select(ToWire) },
             Disconnected =
             {
-                replica.Members.Where(member => member.Id != replica.Self && !peers.GetConnectionStatus(member.Id).IsConnected)
+                replica.OtherMembers.Where(member => !peers.GetConnectionStatus(member.Id).IsConnected)
                     .Select(member => member.Name.Length > 0 ? member.Name : member.Id.ToString()),
             },
         };

@@ -28,7 +28,7 @@ internal sealed class RaftActors
     public RaftActors(ActorHost host, Replica replica)
     {
         (Host, Replica) = (host, replica);
-        foreach (var peer in View.Members.Where(member => member.Id != View.Self)) replica.Metrics.AddPeer(peer.Id, peer.Name);
+        foreach (var peer in View.OtherMembers) replica.Metrics.AddPeer(peer.Id, peer.Name);
         Core = new(replica.ToRaftOptions(host.Time), replica.Storage.Durable, host.Now);
         replica.ElectionStatus.Core = CoreStatus.From(Core);
         Pending = new(replica.View, replica.Options.Limits, replica.Health, replica.Memory, replica.Metrics);

@@ -176,9 +176,7 @@ internal sealed partial class RaftInstance
     public StartProgress CreateStartProgress()
     {
         var replica = Actors.Replica;
-        return new(
-            replica.View, replica.Options.Election, replica.LifecycleStatus, replica.View.Values, replica.Problems, replica.Logger,
-            IsLongReplay);
+        return new(replica.View, replica.Options.Election, replica.LifecycleStatus, replica.Problems, replica.Logger, IsLongReplay);
     }
 
     /// <summary>Stops reporting this node as the leader, and ends role notifications and watches.</summary>

@@ -21,6 +21,7 @@ internal sealed class RaftInstruments : IDisposable
     public const string MeterName = "ActorQuorum";
 
     private readonly Meter _meter;
+    private readonly NodeMetrics _metrics;
     private readonly Func<RaftActors> _actors;
 
     /// <remarks>The counters survive an in-process restart, but the actors are replaced, so they are passed as a delegate.</remarks>
@@ -29,16 +30,19 @@ internal sealed class RaftInstruments : IDisposable
         Func<IEnumerable<CertificateExpiration>>? getCertificates = null)
     {
         _meter = CreateMeter(MeterName, scope, node);
+        _metrics = metrics;
         _actors = actors;
-        AddConsensusInstruments(metrics);
-        AddRequestInstruments(metrics);
-        AddStorageInstruments(metrics);
-        AddPeerInstruments(metrics);
+        AddConsensusInstruments();
+        AddRequestInstruments();
+        AddStorageInstruments();
+        AddPeerInstruments();
         AddBackupInstruments(backups);
         AddCertificateInstruments(getCertificates);
     }
 
-    private ReplicaView View => _actors().View;
+    private Replica Replica => _actors().Replica;
+
+    private ReplicaView View => Replica.View;
 
     public static Meter CreateMeter(string name, object scope, string node) => new(new MeterOptions(name)
     {
@@ -47,27 +51,31 @@ internal sealed class RaftInstruments : IDisposable
         Scope = scope,
     });
 
+    /// <summary>Creates a measurement with one tag.</summary>
+    public static Measurement<long> Measure(long value, string tag, string tagValue) =>
+        new(value, new KeyValuePair<string, object?>(tag, tagValue));
+
     public void Dispose() => _meter.Dispose();
 
-    private void AddConsensusInstruments(NodeMetrics metrics)
+    private void AddConsensusInstruments()
     {
-        Counter("actorquorum.elections.started", "{election}", "Elections that this node started.", () => metrics.ElectionsStarted);
-        Counter("actorquorum.elections.won", "{election}", "Elections that this node won.", () => metrics.ElectionsWon);
-        Counter("actorquorum.leader.changes", "{term}", "Leader changes seen by this node, one per term.", () => metrics.LeaderChanges);
+        Counter("actorquorum.elections.started", "{election}", "Elections that this node started.", () => _metrics.ElectionsStarted);
+        Counter("actorquorum.elections.won", "{election}", "Elections that this node won.", () => _metrics.ElectionsWon);
+        Counter("actorquorum.leader.changes", "{term}", "Leader changes seen by this node, one per term.", () => _metrics.LeaderChanges);
         Gauge("actorquorum.leader.present", "{leader}", "1 while this node knows a leader.", () => View.Core.Leader.IsNone ? 0 : 1);
         Gauge("actorquorum.leader.self", "{leader}", "1 while this node is the leader.", () => View.Core.Role == Role.Leader ? 1 : 0);
         Gauge(
             "actorquorum.leader.priority", "{priority}", "The election.priority of this node.",
-            () => _actors().Replica.Options.Election.Priority);
+            () => Replica.Options.Election.Priority);
         Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
         Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
         Gauge("actorquorum.voters.spare", "{node}", "Further voter failures that the cluster can tolerate.", () => View.SpareVoters);
         Gauges("actorquorum.problem", "{problem}", "1 while this node has the problem. Tags: kind.",
-            () => MeasureProblems(_actors().Replica.Problems));
+            () => MeasureProblems(Replica.Problems));
         Counter(
             "actorquorum.commits", "{entry}", "Entries known to be committed, including those committed before this node started.",
-            () => metrics.Commits);
-        Counter("actorquorum.applies", "{entry}", "Entries applied to the state machine since the node started.", () => metrics.Applied);
+            () => _metrics.Commits);
+        Counter("actorquorum.applies", "{entry}", "Entries applied to the state machine since the node started.", () => _metrics.Applied);
         Gauge("actorquorum.commit.index", "{entry}", "Index of the last entry known to be committed.", () => View.Core.CommitIndex);
         Gauge("actorquorum.applied.index", "{entry}", "Index of the last applied entry.", () => View.State.AppliedIndex);
         Gauge("actorquorum.last.index", "{entry}", "Index of the last entry in the log.", () => View.Core.LastIndex);
@@ -76,31 +84,30 @@ internal sealed class RaftInstruments : IDisposable
         Gauge(
             "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read, or 0 before the first compaction.",
             () => Math.Max(0, View.State.View.Compacted));
-        metrics.LoopDelaySeconds.Instrument =
+        _metrics.LoopDelaySeconds.Instrument =
             Durations("actorquorum.loop.delay", "Event loop lag: how late each timer tick is handled. It also delays heartbeats.");
-        metrics.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Garbage collection pause time per timer tick.");
+        _metrics.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Garbage collection pause time per timer tick.");
     }
 
-    private void AddRequestInstruments(NodeMetrics metrics)
+    private void AddRequestInstruments()
     {
-        Counter("actorquorum.proposals", "{command}", "Commands that this node handled as the leader.", () => metrics.Proposals);
+        Counter("actorquorum.proposals", "{command}", "Commands that this node handled as the leader.", () => _metrics.Proposals);
         Counters("actorquorum.queries", "{query}", "Reads requested by this node's clients. Tags: consistency.", () =>
         [
-            new(metrics.LinearizableReads, new KeyValuePair<string, object?>("consistency", "linearizable")),
-            new(metrics.SerializableReads, new KeyValuePair<string, object?>("consistency", "serializable")),
+            Measure(_metrics.LinearizableReads, "consistency", "linearizable"),
+            Measure(_metrics.SerializableReads, "consistency", "serializable"),
         ]);
-        Gauge("actorquorum.leases", "{lease}", "Leases that exist.", () => metrics.Leases);
-        Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node handled as the leader.", () => metrics.KeepAlives);
-        Counter("actorquorum.leases.expired", "{lease}", "Leases that this node expired as the leader.", () => metrics.LeasesExpired);
+        Gauge("actorquorum.leases", "{lease}", "Leases that exist.", () => _metrics.Leases);
+        Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node handled as the leader.", () => _metrics.KeepAlives);
+        Counter("actorquorum.leases.expired", "{lease}", "Leases that this node expired as the leader.", () => _metrics.LeasesExpired);
         Counter(
             "actorquorum.requests.slowed", "{request}", "Writes that this node delayed or rejected as the leader (backpressure).",
-            () => metrics.ThrottledWrites);
-        Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => metrics.Forwarded);
+            () => _metrics.ThrottledWrites);
+        Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => _metrics.Forwarded);
         Counter(
             "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",
-            () => metrics.ReceivedForwarded);
-        Counters(
-            "actorquorum.requests.failed", "{request}", "Failed requests, by QuorumError. Tags: error.", () => MeasureFailures(metrics));
+            () => _metrics.ReceivedForwarded);
+        Counters("actorquorum.requests.failed", "{request}", "Failed requests, by QuorumError. Tags: error.", MeasureFailures);
         Gauge("actorquorum.requests.pending", "{request}", "Requests that have no response yet.", () => _actors().Pending.Count);
         Gauge(
             "actorquorum.requests.waiting", "{request}", "Pending requests that wait for a leader.", () => _actors().Pending.WaitingCount);
@@ -113,11 +120,11 @@ internal sealed class RaftInstruments : IDisposable
             () => _actors().Pending.FailedCommandCount);
         Gauges(
             "actorquorum.mailbox.messages", "{message}", "Messages queued for an actor. Tags: actor.", () => MeasureMailboxes(_actors()));
-        metrics.ProposalSeconds.Instrument =
+        _metrics.ProposalSeconds.Instrument =
             Durations("actorquorum.proposal.duration", "Time from when the leader accepts a command until it is applied.");
     }
 
-    private void AddStorageInstruments(NodeMetrics metrics)
+    private void AddStorageInstruments()
     {
         Gauge("actorquorum.log.size", "By", "Size of the write-ahead log.", () => View.LogSizeBytes);
         Gauge(
@@ -134,23 +141,23 @@ internal sealed class RaftInstruments : IDisposable
             "actorquorum.store.capacity", "By",
             "The store.size at which the first quota is reached, at the current ratio of keys to values. With index files and the "
             + "default storage.quota, disk.limit takes the place of that quota.",
-            () => _actors().Replica.CapacityBytes);
+            () => Replica.CapacityBytes);
         Gauge(
             "actorquorum.disk.quota", "By", "storage.disk-quota: the store.size at which puts are rejected, or 0 if it is not set.",
             () => View.Status.DiskQuotaBytes ?? 0);
         Gauge(
             "actorquorum.disk.limit", "By",
             "The disk.needed at which puts are rejected, based on the smallest known disk, or 0 if no disk is known.",
-            () => _actors().Replica.Disk is { ClusterLimitBytes: < long.MaxValue and var limitBytes } ? limitBytes : 0);
+            () => Replica.Disk is { ClusterLimitBytes: < long.MaxValue and var limitBytes } ? limitBytes : 0);
         Gauge(
             "actorquorum.disk.needed", "By", "Disk space needed for the values, the keys, and one step of a merge.",
             () => View.State.FootprintBytes);
         Gauge(
             "actorquorum.descriptors.used", "{descriptor}", "Open file descriptors, on Linux.",
-            () => _actors().Replica.Descriptors.Count());
+            () => Replica.Descriptors.Count());
         Gauge(
             "actorquorum.descriptors.limit", "{descriptor}", "The limit for open file descriptors, or 0 if none is known.",
-            () => _actors().Replica.Descriptors is { IsLimited: true } descriptors ? descriptors.Limit : 0);
+            () => Replica.Descriptors is { IsLimited: true } descriptors ? descriptors.Limit : 0);
         Gauge("actorquorum.index.size", "By", "Size of the index files in use.", () => View.State.View.Index.Older.FileBytes);
         Gauge("actorquorum.index.files", "{file}", "Index files in use.", () => View.State.View.Index.Older.Files.Length);
         Gauge(
@@ -167,8 +174,8 @@ internal sealed class RaftInstruments : IDisposable
         Gauge(
             "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free.",
             () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
-        metrics.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of an fsync of the write-ahead log.");
-        metrics.BatchEntries = _meter.CreateHistogram(
+        _metrics.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of an fsync of the write-ahead log.");
+        _metrics.BatchEntries = _meter.CreateHistogram(
             "actorquorum.log.batch.entries", "{entry}", "Entries written with one fsync (the size of a group commit).", tags: null,
             new InstrumentAdvice<long> { HistogramBucketBoundaries = [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096] });
     }
@@ -186,68 +193,65 @@ internal sealed class RaftInstruments : IDisposable
     private void AddCertificateInstruments(Func<IEnumerable<CertificateExpiration>>? getExpirations) => Gauges(
         "actorquorum.certificate.expiry", "s", "Expiry of a loaded certificate or CA certificate, as Unix time. Tags: setting.",
         () => (getExpirations?.Invoke() ?? []).Select(
-            expiration => new Measurement<long>(
-                expiration.Time.ToUnixTimeSeconds(), new KeyValuePair<string, object?>("setting", expiration.File.Name))));
+            expiration => Measure(expiration.Time.ToUnixTimeSeconds(), "setting", expiration.File.Name)));
 
-    private void AddPeerInstruments(NodeMetrics metrics)
+    private void AddPeerInstruments()
     {
         Counters(
             "actorquorum.peer.messages.sent", "{message}", "Messages sent to a member. Tags: peer.",
-            () => MeasurePeers(metrics, peer => peer.Sent));
+            () => MeasurePeers(peer => peer.Sent));
         Counters(
             "actorquorum.peer.messages.dropped", "{message}",
             "Messages to a member that were not sent, for example because they exceed limits.frame-size. Tags: peer.",
-            () => MeasurePeers(metrics, peer => peer.Dropped));
+            () => MeasurePeers(peer => peer.Dropped));
         Counters(
             "actorquorum.peer.connections.lost", "{connection}", "Lost connections to a member. Tags: peer.",
-            () => MeasurePeers(metrics, peer => peer.ConnectionsLost));
+            () => MeasurePeers(peer => peer.ConnectionsLost));
         Gauges(
             "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member. Tags: peer.",
-            () => MeasurePeers(metrics, peer => _actors().Replica.Peers.GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
+            () => MeasurePeers(peer => Replica.Peers.GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
         Gauges(
             "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to the connection to a member. Tags: peer.",
-            () => MeasurePeers(metrics, peer => _actors().Replica.Peers.MeasureQueue(peer.Id).Messages));
+            () => MeasurePeers(peer => Replica.Peers.MeasureQueue(peer.Id).Messages));
         Counters(
             "actorquorum.peer.sent", "By", "Size of the messages sent to a member, without Akka.Remote's envelope and TLS. Tags: peer.",
-            () => MeasureTraffic(metrics, traffic => traffic.SentBytes));
+            () => MeasureTraffic(traffic => traffic.SentBytes));
         Counters(
             "actorquorum.peer.received", "By", "Size of the messages from a member, without Akka.Remote's envelope and TLS. Tags: peer.",
-            () => MeasureTraffic(metrics, traffic => traffic.ReceivedBytes));
+            () => MeasureTraffic(traffic => traffic.ReceivedBytes));
         Counters(
             "actorquorum.peer.endpoint.messages", "{message}",
             "Messages to and from a member that passed through Akka.Remote's endpoint actors. Tags: peer.",
-            () => MeasureTraffic(metrics, traffic => traffic.EndpointMessages));
+            () => MeasureTraffic(traffic => traffic.EndpointMessages));
         Counters(
             "actorquorum.peer.lane.messages", "{message}",
             "Messages to and from a member that bypassed Akka.Remote's endpoint actors. Tags: peer.",
-            () => MeasureTraffic(metrics, traffic => traffic.LaneMessages));
+            () => MeasureTraffic(traffic => traffic.LaneMessages));
         Counters(
             "actorquorum.peer.send.failures", "{message}",
             "Messages to a member that failed because there was no connection or they were too large. Tags: peer.",
-            () => MeasureTraffic(metrics, traffic => traffic.SendFailures));
-        metrics.RoundTripSeconds = Durations(
+            () => MeasureTraffic(traffic => traffic.SendFailures));
+        _metrics.RoundTripSeconds = Durations(
             "actorquorum.peer.round_trip.duration", "Round-trip time of a leader's heartbeat. Tags: peer.");
     }
 
     private static long Lag(ReplicaView view) => Math.Max(0, view.Core.CommitIndex - view.State.AppliedIndex);
 
-    private static IEnumerable<Measurement<long>> MeasureFailures(NodeMetrics metrics) => Enum.GetValues<QuorumError>().Select(
-        error => new Measurement<long>(metrics.GetFailureCount(error), new KeyValuePair<string, object?>("error", error.ToString())));
+    private IEnumerable<Measurement<long>> MeasureFailures() => Enum.GetValues<QuorumError>().Select(
+        error => Measure(_metrics.GetFailureCount(error), "error", error.ToString()));
 
     private static IEnumerable<Measurement<long>> MeasureProblems(ProblemRegistry problems) => Enum.GetValues<ProblemKind>().Select(
-        kind => new Measurement<long>(problems.Find(kind) is null ? 0 : 1, new KeyValuePair<string, object?>("kind", kind.ToName())));
+        kind => Measure(problems.Find(kind) is null ? 0 : 1, "kind", kind.ToName()));
 
     private static IEnumerable<Measurement<long>> MeasureMailboxes(RaftActors actors) => actors.Host.Mailboxes.Select(
-        mailbox => new Measurement<long>(
-            mailbox.Waiting + (mailbox.Actor == "node" ? actors.QueuedRequests : 0),
-            new KeyValuePair<string, object?>("actor", mailbox.Actor)));
+        mailbox => Measure(mailbox.Waiting + (mailbox.Actor == "node" ? actors.QueuedRequests : 0), "actor", mailbox.Actor));
 
     /// <summary>Leaves out removed members, which would otherwise look disconnected for as long as the process runs.</summary>
-    private IEnumerable<Measurement<long>> MeasurePeers(NodeMetrics metrics, Func<PeerMetrics, long> value) => metrics.Peers
+    private IEnumerable<Measurement<long>> MeasurePeers(Func<PeerMetrics, long> value) => _metrics.Peers
         .Where(peer => View.Members.Any(member => member.Id == peer.Id)).Select(peer => new Measurement<long>(value(peer), peer.Tag));
 
-    private IEnumerable<Measurement<long>> MeasureTraffic(NodeMetrics metrics, Func<PeerTraffic, long> value) =>
-        MeasurePeers(metrics, peer => _actors().Replica.Peers.GetTraffic(peer.Id) is { } traffic ? value(traffic) : 0);
+    private IEnumerable<Measurement<long>> MeasureTraffic(Func<PeerTraffic, long> value) =>
+        MeasurePeers(peer => Replica.Peers.GetTraffic(peer.Id) is { } traffic ? value(traffic) : 0);
 
     private void Counter(string name, string unit, string description, Func<long> value) =>
         _meter.CreateObservableCounter(name, value, unit, description);

@@ -47,9 +47,11 @@ public sealed class HealthCheckTests
         await using var node = await QuorumNode.StartLocalAsync();
         node.Problems.Set(new(ProblemKind.LostValues, "A value is lost.", "Restore it."));
 
+        var check = new ReadyCheck(node);
+        var context = new HealthCheckContext { Registration = new("ready", check, HealthStatus.Unhealthy, tags: null) };
         HealthCheckResult result = default;
         await Eventually.ShouldBeAsync(
-            async () => (result = await ReadyCheck.CheckReadyAsync(node, HealthStatus.Unhealthy, default)).Status != HealthStatus.Unhealthy,
+            async () => (result = await check.CheckHealthAsync(context)).Status != HealthStatus.Unhealthy,
             "the node reads within a second");
 
         (result.Status, result.Description).ShouldBe((HealthStatus.Degraded, "A value is lost. Restore it."));

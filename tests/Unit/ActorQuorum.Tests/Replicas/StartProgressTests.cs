@@ -14,7 +14,7 @@ public sealed class StartProgressTests : IDisposable
     {
         _node = TestReplica.CreateRestarted(new RecordedPeers(), entries: 1000, logger: _log);
         _progress = new(
-            _node.View, _node.Options.Election, _node.LifecycleStatus, _node.View.Values, _node.Problems, _node.Logger,
+            _node.View, _node.Options.Election, _node.LifecycleStatus, _node.Problems, _node.Logger,
             _node.Storage.Durable.IsLongReplay());
     }
 
@@ -58,7 +58,7 @@ public sealed class StartProgressTests : IDisposable
     public void A_short_replay_is_reported_only_if_it_is_slow()
     {
         _progress = new(
-            _node.View, _node.Options.Election, _node.LifecycleStatus, _node.View.Values, _node.Problems, _node.Logger,
+            _node.View, _node.Options.Election, _node.LifecycleStatus, _node.Problems, _node.Logger,
             isLongReplay: false);
         FindLeader(commitIndex: 1000);
         Update(seconds: 1, applied: 1).ShouldBeNull();

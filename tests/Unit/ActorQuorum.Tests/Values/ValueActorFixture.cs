@@ -41,7 +41,7 @@ internal sealed class ValueActorFixture
 
     public RecordingLogger Log { get; } = new();
 
-    public bool WantsSnapshot => _actors.Storage.Contains(ValuesMoved.Instance);
+    public bool WantsSnapshot => _actors.Storage.Contains(new ValuesMoved());
 
     public void AppendUnappliedEntry() => _node.ElectionStatus.Core = _node.View.Core with { LastIndex = _fixture.Index + 1 };
 

@@ -32,7 +32,7 @@ public sealed class VotingNodeActorTests
         AnnouncementsWithin(ticks: 10).ShouldBe(4);
         _view.Update(new ElectionSnapshot(default, null, default, [new(ActorFixture.Other, MemberState.Live, false)]));
         AnnouncementsWithin(ticks: 40).ShouldBe(1);
-        _fixture.Tell(_actor, AnnounceSoon.Instance);
+        _fixture.Tell(_actor, new AnnounceSoon());
         AnnouncementsWithin(ticks: 1).ShouldBe(1);
     }
 

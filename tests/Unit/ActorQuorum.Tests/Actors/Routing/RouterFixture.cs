@@ -31,7 +31,7 @@ internal sealed class RouterFixture : IAdmissionCheck
         Pending = new(Node.View, Node.Options.Limits, Node.Health, Node.Memory, Node.Metrics);
         _duty = new(Node.View, () => Now, work => (work is AwaitIndexes ? _actors.Storage : _work).Add(work));
         _admission = new(
-            _duty, Node.Options, Node.Health, Node.ServiceStatus, Node.View.Values, Node.Disk, Node.Peers,
+            _duty, Node.Options, Node.Health, Node.ServiceStatus, Node.Disk, Node.Peers,
             Node.MaxMemtableBytes, Node.Problems, Node.Metrics);
         Leases = new(_duty, Node.Options.Limits, Node.Metrics, () => HasRoom, _admission);
         Router = new(

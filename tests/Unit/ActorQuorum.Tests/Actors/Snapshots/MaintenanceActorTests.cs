@@ -115,7 +115,7 @@ public sealed class MaintenanceActorTests
         _fixture.Tell(new SendSnapshot(MaintenanceActorFixture.Second, 4, 20));
         _fixture.Advance(TimeSpan.FromSeconds(1));
         _fixture.TakeSent().ShouldBeEmpty();
-        _fixture.Storage.ShouldBe([SnapshotRequested.Instance]);
+        _fixture.Storage.ShouldBe([new SnapshotRequested()]);
         _fixture.HoldDisk();
         _fixture.Take(21);
         _fixture.Tell(new SendSnapshot(MaintenanceActorFixture.Third, 4, 20));

@@ -14,7 +14,7 @@ public sealed class SnapshotExportTests
     public void Waiting_callers_share_one_fresh_snapshot()
     {
         var callers = RequestExport(3);
-        _fixture.Storage.ShouldContain(SnapshotRequested.Instance);
+        _fixture.Storage.ShouldContain(new SnapshotRequested());
         _fixture.Take(9);
         foreach (var caller in callers) caller.Export!.Header.Index.ShouldBe(9);
         _fixture.Files.ShouldHaveSingleItem();
