@@ -24,7 +24,6 @@ public sealed class SimulatedRequest
     /// The actors of the process that received the request, or null if the node was down. A restart replaces the node's actors.
     /// </summary>
     private readonly RaftActors? _receiver;
-
     private readonly long _minRevision;
 
     /// <summary>Creates a request whose response must have at least the revision <paramref name="minRevision"/>.</summary>

@@ -67,7 +67,6 @@ internal sealed partial class FaultActions
         {
             if (IsDown(node) || node.Values.Store != store) return;
             cluster.Coverage.Values.InterruptedReclaims++;
-
             TakeDown(node, random.PickPowerFailure(), duration / 2);
         });
     }

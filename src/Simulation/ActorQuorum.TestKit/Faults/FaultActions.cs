@@ -46,17 +46,17 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         switch (fault)
         {
             case FaultKind.Crash: Kill(node, CrashMode.ProcessOnly, duration); break;
-
             case FaultKind.PowerLoss: Kill(node, random.PickPowerFailure(), duration); break;
             case FaultKind.Partition: PartitionNetwork(node, duration); break;
             case FaultKind.OneWayCut: CutOneWay(node, duration); break;
-            case FaultKind.Loss: BeginNetworkFault(() => cluster.Network.LostPerThousand = (int)random.Below(200), duration); break;
+            case FaultKind.Loss: BeginNetworkFault(() => cluster.Network.Links.LostPerThousand = (int)random.Below(200), duration); break;
             case FaultKind.Duplication:
                 BeginNetworkFault(() => cluster.Network.DuplicatedPerThousand = (int)random.Below(200), duration);
                 break;
             case FaultKind.Delay:
                 BeginNetworkFault(
-                    () => cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(4 * random.PickPowerOfTwo(LatencyDoublings)), duration);
+                    () => cluster.Network.Links.MaxLatency = TimeSpan.FromMilliseconds(4 * random.PickPowerOfTwo(LatencyDoublings)),
+                    duration);
                 break;
             case FaultKind.Reordering:
                 BeginNetworkFault(() => cluster.Network.ReorderedPerThousand = (int)random.Below(200), duration);

@@ -20,7 +20,7 @@ internal static class SeededChoices
     public static TimeSpan Below(this SplitMix64 random, TimeSpan bound) => random.Between(TimeSpan.Zero, bound);
 
     /// <summary>Returns 2^N for a random N below <paramref name="doublings"/>. For example, 3 doublings give 1, 2 or 4.</summary>
-    public static int PickPowerOfTwo(this SplitMix64 random, int doublings) => 1 * random.PickPowerOfTwo(doublings);
+    public static int PickPowerOfTwo(this SplitMix64 random, int doublings) => 1 << (int)random.Below(doublings);
 
     /// <summary>Returns a delay below 2^N ms for a random N below <paramref name="doublings"/>, so that most delays are short.</summary>
     public static TimeSpan PickDelay(this SplitMix64 random, int doublings) =>

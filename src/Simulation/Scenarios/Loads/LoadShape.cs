@@ -124,7 +124,7 @@ internal sealed record LoadShape
     /// <summary>Picks a number from a roughly log-uniform distribution, in which each doubling of the range is equally likely.</summary>
     private static long PickLogUniform(SplitMix64 random, long min, long max)
     {
-        var doublings = (long)Math.Ceiling(Math.Log2((double)max / min));
+        var doublings = (int)Math.Ceiling(Math.Log2((double)max / min));
         var lowest = min * random.PickPowerOfTwo(doublings);
         return lowest + random.Below(Math.Min(lowest, max - lowest + 1));
     }

@@ -18,7 +18,7 @@ public sealed class PromptAnswerTests
             node.MaxTurnDelay = TimeSpan.Zero;
         }
 
-        _cluster.Network.MaxLatency = TimeSpan.FromMicroseconds(300);
+        _cluster.Network.Links.MaxLatency = TimeSpan.FromMicroseconds(300);
         _cluster.RunFor(TimeSpan.FromSeconds(2));
     }
 

@@ -23,7 +23,6 @@ internal sealed class InvariantSet
     private readonly Simulation _simulation;
     private readonly List<ClusterInvariant> _all;
     private readonly RequestNumbersAreNotReused _requestNumbers = new();
-    private readonly OnlyFaultsDamageValues _values;
     private readonly OnlyDamageIsRepaired _repairs;
     private readonly OneVotePerMember _votes = new();
     private readonly LeaseDecisionsStayInTheirTerm _leaseDecisions;
@@ -53,7 +52,7 @@ internal sealed class InvariantSet
             Snapshots = new(Committed, Coverage), new OneChangeInFlight(Coverage), new LatestConfigurationIsUsed(),
             new ConfigurationsOverlap(Committed, Coverage), new LostDiskStartsEmpty(),
             Leases = new(Committed, simulation, Coverage),
-            Features = new(nodes, Committed, Coverage), _requestNumbers, _values = new(Coverage.Values), _votes,
+            Features = new(nodes, Committed, Coverage), _requestNumbers, _votes,
         ];
     }
 
@@ -102,16 +101,15 @@ internal sealed class InvariantSet
         if (node.Failure is ReleaseTooOldException) Features.OnReleaseTooOld(node, node.Release);
         if (!node.IsRunning) return;
         Snapshots.CheckNewSnapshot(node);
-        _values.Check(node);
-        _repairs.Check(node);
         var process = GetProcess(node);
+        process.Values.Check(node);
+        _repairs.Check(node);
         process.ReadFiles.Check(node);
         var before = process.LastView;
         var now = CoreView.Of(node.Core);
         if (now == before) return;
         process.LastView = now;
-        _simulation.Trace.Add(
-            TraceKind.State, node.Number, now.Term, (long)now.Role, now.LastIndex, now.CommitIndex);
+        _simulation.Trace.Add(TraceKind.State, node.Number, now.Term, (long)now.Role, now.LastIndex, now.CommitIndex);
         Coverage.Changed(before, now);
         foreach (var invariant in _all) invariant.Changed(node, before);
     }
@@ -156,6 +154,7 @@ internal sealed class InvariantSet
     public void Crashed(SimulatedNode node)
     {
         Recorder?.Stopped(node);
+        if (!AllowsForks) GetProcess(node).Values.Crashed(node);
         _processes.Remove(node.Number);
         foreach (var invariant in _all) invariant.Crashed(node);
     }
@@ -176,6 +175,8 @@ internal sealed class InvariantSet
     {
         /// <summary>The Raft state after the previous step.</summary>
         public CoreView LastView { get; set; }
+
+        public OnlyFaultsDamageValues Values { get; } = new(shared.Coverage.Values);
 
         public ReadFilesStay ReadFiles { get; } = new();
 

@@ -35,7 +35,7 @@ internal sealed partial class SimulatedNetwork
     {
         var link = (From: source.Identity.Self, To: target.Identity.Self);
         var connection = _cutConnections.GetValueOrDefault(link);
-        if (Chance(SnapshotCutPerThousand))
+        if (Links.Chance(SnapshotCutPerThousand))
         {
             _cutConnections[link] = connection + 1;
             coverage.SnapshotsCut++;
@@ -48,7 +48,7 @@ internal sealed partial class SimulatedNetwork
         var transmission = TimeSpan.FromMilliseconds(
             message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
         var extra = Rules.GetDelay(source.Name, target.Name, message);
-        var delay = _links.RandomDelay(link.From, link.To, extra, transmission + GetSlowTransmission(link, message));
+        var delay = Links.RandomDelay(link.From, link.To, extra, transmission + GetSlowTransmission(link, message));
         var sent = Recorder?.Sent(link.From, link.To, outgoing, delay);
         var header = source.HeaderTo(link.To);
         target.Process.After(delay, () =>
@@ -66,8 +66,8 @@ internal sealed partial class SimulatedNetwork
 
     private SnapshotChunk MaybeCorrupt(SnapshotChunk chunk)
     {
-        if (Chance(CorruptedPerThousand)) return Corrupt(chunk);
-        return Chance(MisreadPerThousand) ? Misread(chunk) : chunk;
+        if (Links.Chance(CorruptedPerThousand)) return Corrupt(chunk);
+        return Links.Chance(MisreadPerThousand) ? Misread(chunk) : chunk;
     }
 
     /// <summary>Flips one bit before the checksum is computed.</summary>

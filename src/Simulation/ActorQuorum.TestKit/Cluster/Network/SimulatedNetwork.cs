@@ -20,25 +20,11 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// </summary>
     private static readonly TimeSpan MaxDuplicateDelay = TimeSpan.FromSeconds(10);
     private readonly SortedDictionary<MemberId, NetworkEndpoint> _endpoints = [];
-    private readonly Links<MemberId> _links = new(simulation);
 
     /// <summary>Whether messages are encoded and decoded as in production. Encoding is slow, so only some seeds use it.</summary>
     public bool EncodesMessages { get; set; }
 
-    public TimeSpan MinLatency => _links.MinLatency;
-
-    /// <summary>The maximum latency, excluding time spent queued behind earlier messages.</summary>
-    public TimeSpan MaxLatency
-    {
-        get => _links.MaxLatency;
-        set => _links.MaxLatency = value;
-    }
-
-    public int LostPerThousand
-    {
-        get => _links.LostPerThousand;
-        set => _links.LostPerThousand = value;
-    }
+    public Links<MemberId> Links { get; } = new(simulation);
 
     public int DuplicatedPerThousand { get; set; }
 
@@ -91,18 +77,18 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>Drops all messages from one node to another. Neither node is notified.</summary>
     public void Cut(MemberId from, MemberId to)
     {
-        _links.Cut(from, to);
+        Links.Cut(from, to);
         Recorder?.Cut(from, to);
     }
 
     /// <inheritdoc cref="Links{TNode}.Partition"/>
     public void Partition(IReadOnlyList<(MemberId From, MemberId To)> links)
     {
-        _links.Partition(links);
+        Links.Partition(links);
         foreach (var (from, to) in links) Recorder?.Cut(from, to);
     }
 
-    public bool IsCut(MemberId from, MemberId to) => _links.IsCut(from, to);
+    public bool IsCut(MemberId from, MemberId to) => Links.IsCut(from, to);
 
     /// <summary>Whether a connection from one node to another could be open.</summary>
     public bool AreLinked(MemberId from, MemberId to) => _endpoints.ContainsKey(to) && !IsCut(from, to) && !IsCut(to, from);
@@ -116,7 +102,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
     public void Heal()
     {
-        _links.Heal();
+        Links.Heal();
         Recorder?.Healed();
         DuplicatedPerThousand = ReorderedPerThousand = 0;
         Rules = new();
@@ -131,17 +117,18 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         if (message is SnapshotOffer or SnapshotChunk) return SendSnapshot(source, target, (SnapshotMessage)message);
         if (TryLose(source, target, message)) return true;
         var delay = Rules.GetDelay(source.Name, target.Name, message);
-        if (message is Forward or RequestBatch && (Rules.Duplicates(source.Name, target.Name, message) || Chance(DuplicatedPerThousand)))
+        if (message is Forward or RequestBatch
+            && (Rules.Duplicates(source.Name, target.Name, message) || Links.Chance(DuplicatedPerThousand)))
             foreach (var forward in message is RequestBatch batch ? batch.Forwards : [(Forward)message])
                 DuplicateLater((from, to), forward);
 
         // Only Raft messages are reordered or duplicated here. A test's rule duplicates a message in order, whereas a random duplicate
         // arrives late.
         var isRaftMessage = message is Consensus;
-        if (isRaftMessage && Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
+        if (isRaftMessage && Links.Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
         else DeliverInOrder((from, to), message, target, delay);
         if (isRaftMessage && Rules.Duplicates(source.Name, target.Name, message)) DeliverInOrder((from, to), message, target, delay);
-        if (isRaftMessage && Chance(DuplicatedPerThousand)) DeliverLate((from, to), message, target);
+        if (isRaftMessage && Links.Chance(DuplicatedPerThousand)) DeliverLate((from, to), message, target);
         return true;
     }
 
@@ -160,13 +147,11 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     {
         var from = source.Identity.Self;
         var to = target.Identity.Self;
-        if (!IsCut(from, to) && !Rules.Drops(source.Name, target.Name, message) && !Chance(LostPerThousand)) return false;
+        if (!IsCut(from, to) && !Rules.Drops(source.Name, target.Name, message) && !Links.Chance(Links.LostPerThousand)) return false;
         Recorder?.Sent(from, to, message, delay: null);
         Subscriptions.OnMessage(source.Name, target.Name, message, isLost: true);
         return true;
     }
-
-    private bool Chance(int perThousand) => _links.Chance(perThousand);
 
     /// <summary>
     /// Delivers a duplicate of a forwarded write after a delay, like an abandoned attempt on an old connection. Its request ID is zero,
@@ -182,11 +167,11 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         {
             if (_endpoints.TryGetValue(link.From, out var sender) && _endpoints.TryGetValue(link.To, out var receiver)
                 && receiver.Admits(sender) && IsCommitted(forward.Payload))
-                Deliver(link, forward with { RequestId = 0 }, receiver, MinLatency);
+                Deliver(link, forward with { RequestId = 0 }, receiver, Links.MinLatency);
         });
 
     private void DeliverInOrder((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay) =>
-        Deliver(link, message, receiver, _links.RandomDelay(link.From, link.To, delay, GetSlowTransmission(link, message)));
+        Deliver(link, message, receiver, Links.RandomDelay(link.From, link.To, delay, GetSlowTransmission(link, message)));
 
     /// <summary>Returns the time to transmit a message on a link of <see cref="SlowMember"/>, and zero on other links.</summary>
     private TimeSpan GetSlowTransmission((MemberId From, MemberId To) link, PeerMessage message)
@@ -197,7 +182,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     }
 
     private void DeliverLate((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver) =>
-        Deliver(link, message, receiver, simulation.Random.Between(MinLatency, MaxReorderDelay));
+        Deliver(link, message, receiver, simulation.Random.Between(Links.MinLatency, MaxReorderDelay));
 
     private void Deliver((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay)
     {
@@ -219,6 +204,6 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     private void NotifyPeerLost(MemberId to, MemberId peer)
     {
-        if (_endpoints.TryGetValue(to, out var endpoint)) endpoint.Process.After(MinLatency, () => endpoint.NotifyPeerLost(peer));
+        if (_endpoints.TryGetValue(to, out var endpoint)) endpoint.Process.After(Links.MinLatency, () => endpoint.NotifyPeerLost(peer));
     }
 }

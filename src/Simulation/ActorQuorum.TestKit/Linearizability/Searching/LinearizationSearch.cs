@@ -57,7 +57,7 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
         _deadEnds = new(model.StateComparer);
     }
 
-    public SearchResult<TState, TInput, TOutput> Run(CancellationToken cancellationToken = default)
+    public SearchResult<TInput, TOutput> Run(CancellationToken cancellationToken = default)
     {
         PlaceReads();
         _visited.Add(_placed, _state);
@@ -201,7 +201,7 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
         return _model.Step(state, _operations[operation].Operation.Input, _operations[operation].Outcome);
     }
 
-    private SearchResult<TState, TInput, TOutput> CreateResult(Verdict verdict) => new(
+    private SearchResult<TInput, TOutput> CreateResult(Verdict verdict) => new(
         verdict, _steps, [.. ToOperations(_order.Select(o => o.Operation).Reverse())], _deadEnds.MaxRank,
         [.. _deadEnds.Orders.Select(order => ToOperations(order).ToArray())]);
 
@@ -214,7 +214,7 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
 /// <param name="Order">The order that was found, or the last one tried.</param>
 /// <param name="FurthestReturn">The rank of the latest return that the search got stuck at; -1 if there was none.</param>
 /// <param name="FurthestOrders">Some partial linearizations that reached that return, each with a different state.</param>
-internal sealed record SearchResult<TState, TInput, TOutput>(
+internal sealed record SearchResult<TInput, TOutput>(
     Verdict Verdict,
     long Steps,
     IReadOnlyList<RankedOperation<TInput, TOutput>> Order,

@@ -5,7 +5,7 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 /// (position in time order) of the prefix's last event. <c>IsShortest</c> is false if the search of a shorter prefix hit the step limit.
 /// </summary>
 internal sealed record ShortestPrefix<TState, TInput, TOutput>(
-    Timeline<TInput, TOutput> Timeline, SearchResult<TState, TInput, TOutput> Result, int LastReturn, bool IsShortest)
+    Timeline<TInput, TOutput> Timeline, SearchResult<TInput, TOutput> Result, int LastReturn, bool IsShortest)
     where TInput : notnull
 {
     /// <summary>
@@ -16,7 +16,7 @@ internal sealed record ShortestPrefix<TState, TInput, TOutput>(
     public static ShortestPrefix<TState, TInput, TOutput> Find(
         Model<TState, TInput, TOutput> model,
         Timeline<TInput, TOutput> history,
-        SearchResult<TState, TInput, TOutput> failedSearch,
+        SearchResult<TInput, TOutput> failedSearch,
         long maxSteps,
         CancellationToken cancellationToken)
     {

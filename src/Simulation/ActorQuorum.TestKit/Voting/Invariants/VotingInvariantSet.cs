@@ -39,8 +39,7 @@ internal sealed class VotingInvariantSet(VotingCluster cluster)
         if (now == before) return;
         _lastViews[voter.Number] = now;
         cluster.Simulation.Trace.Add(
-            TraceKind.State, voter.Number,
-            now.Epoch.Counter, (long)now.Role, (long)now.Epoch.Formation.Salt, now.Acting.Counter);
+            TraceKind.State, voter.Number, now.Epoch.Counter, (long)now.Role, (long)now.Epoch.Formation.Salt, now.Acting.Counter);
         _forMajority.Stepped(voter, before, now);
         foreach (var invariant in _onChange) invariant.Stepped(voter, before, now);
         UpdateCoverage(voter, before, now);

@@ -9,25 +9,25 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 /// </summary>
 internal sealed class OnlyFaultsDamageValues(ValueCounts coverage) : ClusterInvariant
 {
-    private readonly Dictionary<int, (long Repaired, bool IsDiskFull)> _lastSeen = [];
+    private long _repaired;
+    private bool _wasDiskFull;
 
     public void Check(SimulatedNode node)
     {
         if (node.Values.Store is not { } store) return;
-        var ((found, repaired), before) = (store.RepairQueue.Totals, _lastSeen.GetValueOrDefault(node.Number));
+        var (found, repaired) = store.RepairQueue.Totals;
         if (found > 0 && !node.Values.WasCorrupted) Require(false, $"{node.Name} has found a damaged value, but no fault has damaged one");
         if (node.Actors!.View.IsIndexCorrupt && !node.Values.WasCorrupted) Require(false, $"{node.Name} has a damaged index file");
 
         // The rest only updates the coverage counters.
-        if (before == (repaired, store.WriteBuffer.IsDiskFull)) return;
-        coverage.Repaired += repaired - before.Repaired;
-        if (store.WriteBuffer.IsDiskFull && !before.IsDiskFull) coverage.FullDisks++;
-        _lastSeen[node.Number] = (repaired, store.WriteBuffer.IsDiskFull);
+        coverage.Repaired += repaired - _repaired;
+        if (store.WriteBuffer.IsDiskFull && !_wasDiskFull) coverage.FullDisks++;
+        _repaired = repaired;
+        _wasDiskFull = store.WriteBuffer.IsDiskFull;
     }
 
     public override void Crashed(SimulatedNode node)
     {
-        _lastSeen.Remove(node.Number);
         if (node.Failure?.Message.Contains(ValueFiles.Suffix) == true) coverage.FailedFlushes++;
     }
 }
