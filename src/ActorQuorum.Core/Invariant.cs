@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+
 namespace ActorQuorum.Core;
 
 /// <summary>Thrown when an invariant is violated. The node must stop before the error spreads to other nodes.</summary>
@@ -14,8 +17,7 @@ public sealed class InvariantViolationException : Exception
 internal static class Invariant
 {
     /// <summary>Throws if <paramref name="holds"/> is false. The message is built only in that case.</summary>
-    public static void Check(
-        bool holds, [System.Runtime.CompilerServices.InterpolatedStringHandlerArgument(nameof(holds))] ref Message message)
+    public static void Check(bool holds, [InterpolatedStringHandlerArgument(nameof(holds))] ref Message message)
     {
         if (!holds) throw new InvariantViolationException(message.ToStringAndClear());
     }
@@ -26,22 +28,21 @@ internal static class Invariant
     }
 
     /// <summary>Formats the message only if the invariant is broken, so a successful check costs only a comparison.</summary>
-    [System.Runtime.CompilerServices.InterpolatedStringHandler]
+    [InterpolatedStringHandler]
     internal ref struct Message
     {
-        private System.Runtime.CompilerServices.DefaultInterpolatedStringHandler _inner;
-        private readonly bool _isEnabled;
+        private DefaultInterpolatedStringHandler _inner;
 
         public Message(int literalLength, int formattedCount, bool holds, out bool isEnabled)
         {
-            isEnabled = _isEnabled = !holds;
-            if (isEnabled) _inner = new(literalLength, formattedCount, System.Globalization.CultureInfo.InvariantCulture);
+            isEnabled = !holds;
+            if (isEnabled) _inner = new(literalLength, formattedCount, CultureInfo.InvariantCulture);
         }
 
         public void AppendLiteral(string text) => _inner.AppendLiteral(text);
 
         public void AppendFormatted<T>(T value) => _inner.AppendFormatted(value);
 
-        public string ToStringAndClear() => _isEnabled ? _inner.ToStringAndClear() : "";
+        public string ToStringAndClear() => _inner.ToStringAndClear();
     }
 }

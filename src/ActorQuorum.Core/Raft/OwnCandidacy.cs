@@ -62,9 +62,8 @@ internal sealed class OwnCandidacy(RaftOptions options)
             ? null
             : new(options.Priority, isFit, Outranks(heartbeat) ? ListReached(now) : []);
 
-    private ImmutableArray<MemberId> ListReached(TimeSpan now) => [.. _lastResponseAt.Keys.Where(member => Reaches(member, now))];
+    private ImmutableArray<MemberId> ListReached(TimeSpan now) =>
+        [.. _lastResponseAt.Keys.Where(member => now - _lastResponseAt[member] < options.ElectionTimeout)];
 
     private bool Outranks(Heartbeat heartbeat) => options.Priority > heartbeat.Priority;
-
-    private bool Reaches(MemberId member, TimeSpan now) => now - _lastResponseAt[member] < options.ElectionTimeout;
 }

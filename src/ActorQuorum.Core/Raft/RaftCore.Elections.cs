@@ -159,7 +159,7 @@ internal sealed partial class RaftCore
         }
     }
 
-    private bool HasWon() => _memberships.Latest.IsQuorum(id => _votes.TryGetValue(id, out var isGranted) && isGranted);
+    private bool HasWon() => _memberships.Latest.IsQuorum(HasGranted);
 
     private ImmutableArray<MemberId> Supporters() => [.. _votes.Where(vote => vote.Value).Select(vote => vote.Key)];
 

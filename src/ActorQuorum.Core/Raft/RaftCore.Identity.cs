@@ -151,13 +151,7 @@ internal sealed partial class RaftCore
     /// Whether the node is a member, or was an initial member. A removed initial member still gets replies, so that it learns that the
     /// bootstrap is over.
     /// </summary>
-    private bool IsKnown(MemberId id)
-    {
-        foreach (var founder in FoundingView)
-            if (founder.Id == id)
-                return true;
-        return IsMember(id);
-    }
+    private bool IsKnown(MemberId id) => IsMember(id) || FoundingView.Any(founder => founder.Id == id);
 
     /// <summary>
     /// Whether this member has been added but not bound yet. It keeps introducing itself, because the leader may not know its name.
@@ -185,14 +179,8 @@ internal sealed partial class RaftCore
         // Ignore a message from the sender's previous data directory. This node has stored a list with the sender's newer incarnation, and
         // the others may bootstrap the cluster with that list.
         if (introduction.Incarnation < PreparedIncarnation(introduction.From)) return;
-        foreach (var member in introduction.View)
-            if (member.Id == Self && member.Incarnation == _options.Incarnation)
-            {
-                FoundCluster(introduction.View);
-                return;
-            }
-
-        _isReplaced = true;
+        if (introduction.View.Contains(new(Self, _options.Incarnation))) FoundCluster(introduction.View);
+        else _isReplaced = true;
     }
 
     /// <summary>
@@ -219,13 +207,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>Returns the member's incarnation in the stored list of initial members, or zero.</summary>
-    private ulong PreparedIncarnation(MemberId id)
-    {
-        foreach (var member in FoundingView)
-            if (member.Id == id)
-                return member.Incarnation;
-        return 0;
-    }
+    private ulong PreparedIncarnation(MemberId id) => FoundingView.FirstOrDefault(member => member.Id == id).Incarnation;
 
     /// <summary>Completes the bootstrap with these initial members, so that this member can vote.</summary>
     private void FoundCluster(ImmutableArray<Voter> view)

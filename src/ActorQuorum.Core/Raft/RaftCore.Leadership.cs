@@ -193,9 +193,7 @@ internal sealed partial class RaftCore
     {
         if (_now < _quorumDeadline) return;
         _quorumDeadline = _now + _options.ElectionTimeout / 4;
-        var hasQuorum = _memberships.Latest.IsQuorum(id =>
-            id == Self || (FindProgress(id) is { } follower && CountsForQuorum(follower) && IsReachable(follower)));
-        if (!hasQuorum) BecomeFollower(Term, MemberId.None, RoleCause.QuorumLost, MemberId.None);
+        if (!HasHealthyMajority(_memberships.Latest)) BecomeFollower(Term, MemberId.None, RoleCause.QuorumLost, MemberId.None);
     }
 
     /// <summary>

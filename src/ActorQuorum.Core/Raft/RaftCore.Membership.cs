@@ -118,13 +118,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>Returns a member's name and addresses from the node's configuration file.</summary>
-    private MemberContact ContactFromFile(MemberId id)
-    {
-        foreach (var contact in _options.Contacts)
-            if (contact.Id == id)
-                return contact.Contact;
-        return MemberContact.Unknown;
-    }
+    private MemberContact ContactFromFile(MemberId id) =>
+        _options.Contacts.FirstOrDefault(member => member.Id == id)?.Contact ?? MemberContact.Unknown;
 
     /// <summary>
     /// Raft §6: once C_old,new is committed, the leader appends C_new, even if a previous leader began the change. Once C_new is committed,
@@ -245,12 +240,7 @@ internal sealed partial class RaftCore
 
     private bool IsMember(MemberId id) => _memberships.Latest.Find(id) is not null;
 
-    private IEnumerable<MemberId> Others()
-    {
-        foreach (var member in _memberships.Latest.Members)
-            if (member.Id != Self)
-                yield return member.Id;
-    }
+    private IEnumerable<MemberId> Others() => _memberships.Latest.Members.Select(member => member.Id).Where(id => id != Self);
 
     private IEnumerable<MemberId> OtherVoters()
     {

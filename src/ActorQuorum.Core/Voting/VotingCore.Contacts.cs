@@ -54,13 +54,10 @@ internal sealed partial class VotingCore
     /// </summary>
     private bool DropSilentContact()
     {
-        Peer? oldest = null;
-        foreach (var peer in _peers.Values)
-        {
-            if (peer.WasLive || _now - peer.DiscoveredAt < s_evictAfter || _roster.Contains(peer.Id) || peer.Id == _epochOwner) continue;
-            if (oldest is null || peer.DiscoveredAt < oldest.DiscoveredAt) oldest = peer;
-        }
-
+        var oldest = _peers.Values
+            .Where(peer => !peer.WasLive && _now - peer.DiscoveredAt >= s_evictAfter
+                && !_roster.Contains(peer.Id) && peer.Id != _epochOwner)
+            .MinBy(peer => peer.DiscoveredAt);
         if (oldest is not null) Forget(oldest.Id);
         return oldest is not null;
     }

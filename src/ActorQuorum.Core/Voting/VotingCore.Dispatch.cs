@@ -100,29 +100,17 @@ internal sealed partial class VotingCore
         return isBack;
     }
 
-    private sealed class DepartedNode(VotingMember member, TimeSpan at, TimeSpan freeAt)
+    /// <summary>A node that has left. <paramref name="FreeAt"/> is when its promise to follow its last master expires.</summary>
+    private sealed record DepartedNode(VotingMember Member, TimeSpan At, TimeSpan FreeAt)
     {
-        public VotingMember Member { get; } = member;
-
-        public TimeSpan At { get; } = at;
-
-        /// <summary>When the node's promise to follow its last master expires.</summary>
-        public TimeSpan FreeAt { get; } = freeAt;
-
         public bool HasReturned { get; set; }
     }
 
-    private sealed class LeavingState(VotingStop stop, TimeSpan until, bool isFree, SortedSet<MemberId> pendingPeers)
+    /// <summary>
+    /// This node's departure. <paramref name="IsFree"/> is whether it had no promise to follow a master when it began to leave.
+    /// </summary>
+    private sealed record LeavingState(VotingStop Stop, TimeSpan Until, bool IsFree, SortedSet<MemberId> PendingPeers)
     {
-        public VotingStop Stop { get; } = stop;
-
-        public TimeSpan Until { get; } = until;
-
-        /// <summary>Whether the node had no promise to follow a master when it began to leave.</summary>
-        public bool IsFree { get; } = isFree;
-
-        public SortedSet<MemberId> PendingPeers { get; } = pendingPeers;
-
         public TimeSpan NextAt { get; set; } = Peer.Never;
     }
 }

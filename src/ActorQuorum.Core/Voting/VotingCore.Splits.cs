@@ -38,12 +38,8 @@ internal sealed partial class VotingCore
     /// Whether all voters rank candidates by the same criterion. If not, ties are broken by start time, so that all nodes pick the same
     /// winner.
     /// </summary>
-    private bool AllUseSameMetric()
-    {
-        foreach (var peer in _peers.Values)
-            if (peer.IsLive && IsElector(peer) && peer.Last!.Metric != _options.Metric) return false;
-        return true;
-    }
+    private bool AllUseSameMetric() =>
+        _peers.Values.Where(peer => peer.IsLive && IsElector(peer)).All(peer => peer.Last!.Metric == _options.Metric);
 
     private VotingMember? FindMember(MemberId id) =>
         id == Self.Id ? Self : _peers.TryGetValue(id, out var peer) ? peer.Member : _roster.Find(id)?.Member;

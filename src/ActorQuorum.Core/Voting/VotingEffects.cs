@@ -32,10 +32,6 @@ internal sealed class VotingEffects
     /// <summary>Why the node must stop, or null to keep running. Once it has stopped, the core produces no more effects.</summary>
     public VotingStop? Stop { get; set; }
 
-    public bool IsEmpty =>
-        RoleChanges.Count == 0 && Persist is null && Connect.Count == 0 && Messages.Count == 0 && Disconnect.Count == 0
-        && Events.Count == 0 && Stop is null;
-
     public void Clear()
     {
         RoleChanges.Clear();

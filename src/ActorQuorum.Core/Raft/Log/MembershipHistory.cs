@@ -35,22 +35,10 @@ internal sealed class MembershipHistory(Membership founding)
     }
 
     /// <summary>Returns the latest configuration up to <paramref name="commitIndex"/>.</summary>
-    public Membership CommittedAt(long commitIndex)
-    {
-        for (var i = _configurations.Count - 1; i > 0; i--)
-            if (_configurations[i].Index <= commitIndex)
-                return _configurations[i].Membership;
-        return _configurations[0].Membership;
-    }
+    public Membership CommittedAt(long commitIndex) => _configurations[FindLatestUpTo(commitIndex)].Membership;
 
     /// <summary>Returns the index of the latest committed configuration, or zero.</summary>
-    public long CommittedIndexAt(long commitIndex)
-    {
-        for (var i = _configurations.Count - 1; i > 0; i--)
-            if (_configurations[i].Index <= commitIndex)
-                return _configurations[i].Index;
-        return _configurations[0].Index;
-    }
+    public long CommittedIndexAt(long commitIndex) => _configurations[FindLatestUpTo(commitIndex)].Index;
 
     public void Appended(Entry entry)
     {
@@ -86,7 +74,14 @@ internal sealed class MembershipHistory(Membership founding)
     public void CompactedTo(long index)
     {
         _compactedInitialMembers = Founders;
-        var latest = _configurations.FindLastIndex(c => c.Index <= index);
-        if (latest > 0) _configurations.RemoveRange(0, latest);
+        _configurations.RemoveRange(0, FindLatestUpTo(index));
+    }
+
+    /// <summary>Returns the list position of the latest configuration up to a log index, or else of the oldest configuration.</summary>
+    private int FindLatestUpTo(long index)
+    {
+        var position = _configurations.Count - 1;
+        while (position > 0 && _configurations[position].Index > index) position--;
+        return position;
     }
 }

@@ -6,14 +6,7 @@ namespace ActorQuorum.Core.Raft.Members;
 internal sealed record Newcomer(MemberId Id, MemberContact Contact);
 
 /// <summary>A requested membership change. All change types are declared in this file.</summary>
-internal abstract record MembershipChange
-{
-    /// <summary>Encodes the change for forwarding to the leader.</summary>
-    public byte[] Encode() => MembershipChangeEncoding.Encode(this);
-
-    public static bool TryDecode(ReadOnlySpan<byte> bytes, out MembershipChange? change) =>
-        MembershipChangeEncoding.TryDecode(bytes, out change);
-}
+internal abstract partial record MembershipChange;
 
 /// <summary>
 /// Adds members as learners, and promotes them together once all have caught up. The request completes as soon as they are learners,

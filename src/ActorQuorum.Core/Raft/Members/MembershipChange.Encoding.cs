@@ -2,11 +2,8 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.Core.Raft.Members;
 
-/// <summary>
-/// The wire format in which a follower forwards a <see cref="MembershipChange"/> to the leader: one byte for the kind of change, followed
-/// by its fields.
-/// </summary>
-internal static class MembershipChangeEncoding
+// The wire format in which a follower forwards a change to the leader: one byte for the kind of change, followed by its fields.
+internal abstract partial record MembershipChange
 {
     private const byte AttachKind = 1;
     private const byte LearnKind = 2;
@@ -14,10 +11,11 @@ internal static class MembershipChangeEncoding
     private const byte DetachKind = 4;
     private const byte UpdateKind = 5;
 
-    public static byte[] Encode(MembershipChange change)
+    /// <summary>Encodes the change for forwarding to the leader.</summary>
+    public byte[] Encode()
     {
         var writer = new ByteWriter();
-        switch (change)
+        switch (this)
         {
             case AttachMembers attach:
                 writer.WriteByte(AttachKind);
@@ -42,7 +40,7 @@ internal static class MembershipChangeEncoding
                 MembershipEncoding.WriteContact(writer, update.Contact);
                 break;
             default:
-                throw new InvariantViolationException($"unknown change {change.GetType().Name}");
+                throw new InvariantViolationException($"unknown change {GetType().Name}");
         }
 
         return writer.ToArray();
@@ -84,11 +82,7 @@ internal static class MembershipChangeEncoding
     {
         var newcomers = ImmutableArray.CreateBuilder<Newcomer>();
         for (var left = ReadCount(ref reader); left > 0 && reader.IsValid; left--)
-        {
-            var id = new MemberId(reader.ReadUInt64());
-            newcomers.Add(new(id, MembershipEncoding.ReadContact(ref reader)));
-        }
-
+            newcomers.Add(new(new(reader.ReadUInt64()), MembershipEncoding.ReadContact(ref reader)));
         return newcomers.ToImmutable();
     }
 
