@@ -12,22 +12,11 @@ namespace ActorQuorum.DataDirectories;
 /// the data, such as <c>aq reset</c>, write a new generation of these subdirectories, called an <i>era</i> (see
 /// <see cref="EraDirectories"/>).
 /// </remarks>
-internal sealed class DataDirectory : IDisposable
+internal sealed class DataDirectory(string root, IdentityFile identity, IDisposable directoryLock) : IDisposable
 {
-    internal const string LogName = "log";
+    public string Root => root;
 
-    private readonly IDisposable _lock;
-
-    private DataDirectory(string path, IdentityFile identity, IDisposable directoryLock)
-    {
-        Root = path;
-        Identity = identity;
-        _lock = directoryLock;
-    }
-
-    public string Root { get; }
-
-    public IdentityFile Identity { get; }
+    public IdentityFile Identity => identity;
 
     /// <summary>The files of earlier eras that could not be deleted yet.</summary>
     public DeferredFileDeleter? Leftovers { get; private set; }
@@ -42,11 +31,9 @@ internal sealed class DataDirectory : IDisposable
     public string LogDirectory => GetLogDirectory(Root, Identity.Era);
 
     /// <summary>The directory of the snapshots. It may not exist yet.</summary>
-    public string SnapshotDirectory => GetSnapshotDirectory(Root, Identity.Era);
+    public string SnapshotDirectory => EraDirectories.GetSnapshotPath(Root, Identity.Era);
 
     public static string GetLogDirectory(string root, int era) => EraDirectories.GetLogPath(root, era);
-
-    public static string GetSnapshotDirectory(string root, int era) => EraDirectories.GetSnapshotPath(root, era);
 
     /// <summary>Opens the data directory at <paramref name="path"/>, or creates it.</summary>
     /// <exception cref="DataDirectoryException">The directory is locked, is incomplete, or belongs to another node.</exception>
@@ -161,11 +148,11 @@ internal sealed class DataDirectory : IDisposable
     /// <exception cref="FileLostException">It has been, so another process could lock the directory.</exception>
     public void ThrowIfUnlocked()
     {
-        if ((_lock as INamedFile)?.FindChange() is { } change)
+        if ((directoryLock as INamedFile)?.FindChange() is { } change)
             throw new FileLostException(Path.Combine(Root, DirectoryLock.LockName), change);
     }
 
-    public void Dispose() => _lock.Dispose();
+    public void Dispose() => directoryLock.Dispose();
 
     private void DeleteOtherEras(IFileSystem files) => Leftovers = EraDirectories.DeleteOthers(files, Root, Identity.Era);
 
@@ -222,8 +209,7 @@ internal sealed class DataDirectory : IDisposable
         IFileSystem files, string path, ulong clusterId, MemberId member, string memberName, Func<ulong> newIncarnation)
     {
         ulong incarnation = NextNonZero(newIncarnation);
-        SegmentFile.Create(
-            files, Path.Combine(path, LogName), new SegmentHeader(clusterId, member, incarnation, 1, 0), out _).Dispose();
+        SegmentFile.Create(files, GetLogDirectory(path, 0), new SegmentHeader(clusterId, member, incarnation, 1, 0), out _).Dispose();
         var identity = new IdentityFile(clusterId, member, memberName, incarnation);
         identity.Write(files, path);
         return identity;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
+using static ActorQuorum.Platform.Files.ChecksummedText;
 
 namespace ActorQuorum.DataDirectories;
 
@@ -53,13 +54,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public static IdentityFile Read(IFileSystem files, string directory)
     {
         string path = Path.Combine(directory, Name);
-        using IFile file = files.OpenRead(path);
-        if (file.Length > MaxFileBytes)
-            throw CorruptionError(path);
-        byte[] bytes = new byte[file.Length];
-        if (file.Read(0, bytes) != bytes.Length)
-            throw CorruptionError(path);
-        return Parse(Encoding.UTF8.GetString(bytes), path);
+        return Parse(ChecksummedText.Read(files, path, MaxFileBytes) ?? throw CorruptionError(path), path);
     }
 
     /// <summary>Durably writes the identity file, and replaces the old one atomically.</summary>
@@ -77,15 +72,12 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
             text += string.Create(CultureInfo.InvariantCulture, $"era {Era:x16}\nconfigured {ConfiguredClusterId:x16}\n");
         if (IsReset)
             text += ResetLine + "\n";
-        return text + ChecksumLine(text);
+        return AddChecksum(text);
     }
 
     private static IdentityFile Parse(string text, string path)
     {
         string[] lines = text.Split('\n');
-        int checksumAt = text.LastIndexOf("checksum ", StringComparison.Ordinal);
-        if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt]))
-            throw CorruptionError(path);
         int? format = FormatVersions.ReadFromText(text, Title, NewestFormat, "the identity", path);
 
         // The lines are: title and format, cluster, member, name, incarnation, then era and configured (from format 2), reset (format 3),
@@ -107,15 +99,6 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
 
         throw CorruptionError(path);
     }
-
-    private static ulong? ParseHex(string line, string label) =>
-        line.StartsWith(label, StringComparison.Ordinal)
-        && ulong.TryParse(line.AsSpan(label.Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number)
-            ? number
-            : null;
-
-    private static string ChecksumLine(string text) =>
-        string.Create(CultureInfo.InvariantCulture, $"checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n");
 
     private static StorageDamagedException CorruptionError(string path) =>
         new(path, 0, "the identity file is malformed, or its checksum is wrong");

@@ -3,6 +3,7 @@ using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
+using static ActorQuorum.Platform.Files.ChecksummedText;
 
 namespace ActorQuorum.DataDirectories;
 
@@ -24,23 +25,10 @@ internal static class JoinFile
     /// <exception cref="NewerFormatException">A newer version wrote the file.</exception>
     public static ClusterJoin? Read(IFileSystem files, string directory)
     {
-        IReadOnlyList<string> names;
-        try
-        {
-            names = files.List(directory);
-        }
-        catch (DirectoryNotFoundException)
-        {
-            return null;
-        }
-
-        if (!names.Contains(Name)) return null;
+        if (!files.ListIfExists(directory).Contains(Name)) return null;
         var path = Path.Combine(directory, Name);
-        using var file = files.OpenRead(path);
-        if (file.Length > MaxFileBytes) throw CorruptionError(path);
-        var bytes = new byte[file.Length];
-        if (file.Read(0, bytes) != bytes.Length) throw CorruptionError(path);
-        return Parse(Encoding.UTF8.GetString(bytes), path) ?? throw CorruptionError(path);
+        var text = ChecksummedText.Read(files, path, MaxFileBytes) ?? throw CorruptionError(path);
+        return Parse(text, path) ?? throw CorruptionError(path);
     }
 
     /// <summary>Durably writes the file. Call this method before writing the identity file.</summary>
@@ -62,14 +50,12 @@ internal static class JoinFile
                 .Append(CultureInfo.InvariantCulture, $"{OrPlaceholder(member.PeerAddress)} {OrPlaceholder(member.ClientAddress)}\n");
         }
 
-        return text.Append(ChecksumLine(text.ToString())).ToString();
+        return AddChecksum(text.ToString());
     }
 
     private static ClusterJoin? Parse(string text, string path)
     {
-        var checksumAt = text.LastIndexOf("checksum ", StringComparison.Ordinal);
-        if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt])) return null;
-        var lines = text[..checksumAt].Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var lines = text[..text.LastIndexOf("checksum ", StringComparison.Ordinal)].Split('\n', StringSplitOptions.RemoveEmptyEntries);
         if (FormatVersions.ReadFromText(text, Title, Format, "the join file", path) != Format || lines.Length < 4) return null;
         if (ParseHex(lines[1], "cluster ") is not { } cluster || ParseHex(lines[2], "self ") is not { } self) return null;
         var members = new List<MemberInfo>();
@@ -86,15 +72,6 @@ internal static class JoinFile
     private static string OrPlaceholder(string text) => text.Length == 0 || text.Any(char.IsWhiteSpace) ? Placeholder : text;
 
     private static string OrEmpty(string word) => word == Placeholder ? "" : word;
-
-    private static ulong? ParseHex(string line, string label) =>
-        line.StartsWith(label, StringComparison.Ordinal)
-        && ulong.TryParse(line.AsSpan(label.Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)
-            ? number
-            : null;
-
-    private static string ChecksumLine(string text) =>
-        string.Create(CultureInfo.InvariantCulture, $"checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n");
 
     private static StorageDamagedException CorruptionError(string path) =>
         new(path, 0, "the join file is malformed, or its checksum is wrong");

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Files;
 
@@ -46,7 +45,6 @@ internal sealed class RevisionHintFile(IFileSystem files, string root, ulong inc
     private string Format(RevisionMark[] marks)
     {
         var lines = string.Concat(marks.Select(mark => FormattableString.Invariant($"{mark.Index} {mark.Revision}\n")));
-        var text = $"incarnation {incarnation:x16}\n{lines}";
-        return $"{text}checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n";
+        return ChecksummedText.AddChecksum($"incarnation {incarnation:x16}\n{lines}");
     }
 }

@@ -21,11 +21,8 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// <summary>Limits one step to about two milliseconds, because other actors share the thread.</summary>
     private const int ChangesPerStep = 2000;
 
-    /// <summary>The gRPC status code.</summary>
-    private const int Unavailable = 14;
-
     private static readonly Rejection s_responseCorrupt =
-        new(Unavailable, $"{EtcdErrors.TookEffect}, but its answer contains a lost value; see `aq status`");
+        new(GrpcCode.Unavailable, $"{EtcdErrors.TookEffect}, but its answer contains a lost value; see `aq status`");
 
     private Continuation? _continuation;
 

@@ -30,8 +30,8 @@ public sealed class OfflineBugs(ITestOutputHelper output) : KnownBugs(output)
                 "Incarnation = Identity.Incarnation, Era = Identity.Era + 1, IsReset = true")),
         Bug("Reset", "reset keeps term and vote",
             new Edit(Store,
-                "Era = Identity.Era + 1, IsReset = true, }, _segmentSizeBytes);",
-                "Era = Identity.Era + 1, IsReset = true, }, _segmentSizeBytes, Read().Durable.State);"),
+                "Era = Identity.Era + 1, IsReset = true, }, options.SegmentSizeBytes);",
+                "Era = Identity.Era + 1, IsReset = true, }, options.SegmentSizeBytes, Read().Durable.State);"),
             new Edit(Reset,
                 "IdentityFile identity, long segmentSizeBytes) => Begin(files, root, identity, segmentSizeBytes, _ => { });",
                 "IdentityFile identity, long segmentSizeBytes, HardState? state = null) => "

@@ -24,7 +24,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
 
     private const int RevisionBytes = 17;
 
-    private readonly Dictionary<byte[], KeyVersion> _newest = new(new KeyComparer());
+    private readonly Dictionary<Bytes, KeyVersion> _newest = [];
     private KeySizes _sizes = new() { MinDiskBytes = options.InlineBytes + 1 };
     private (long Main, long Sub) _last = (Math.Max(compacted, 1), -1);
 
@@ -66,7 +66,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         var pair = KeyValue.Parser.ParseFrom(value);
         if (pair.Key.IsEmpty) throw file.CorruptionError($"the change of revision {revision} has no key");
         var key = pair.Key.ToByteArray();
-        var older = _newest.GetValueOrDefault(key);
+        var older = _newest.GetValueOrDefault(new Bytes(key));
         if (!(isTombstone ? IsValidDelete(pair, revision, older) : IsValidPut(pair, revision, older)))
             throw file.CorruptionError($"the change of revision {revision} does not match the history of its key");
 
@@ -85,7 +85,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
             version.DropOlder();
         }
 
-        _newest[version.Key] = version;
+        _newest[new Bytes(version.Key)] = version;
         if (options.FindExceededQuota(_sizes.TotalBytes, _sizes.DiskBytes) is { } problem) throw file.RejectionError(problem);
     }
 
@@ -96,7 +96,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         var builder = new KeyIndexBuilder(_sizes.MinDiskBytes);
         var oldest = options.KeepsHistory ? compacted : Revision;
         KeyVersion[] sorted = [.. _newest.Values.Where(version => version.IsLive || version.ModRevision >= oldest)];
-        Array.Sort(sorted, static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
+        Array.Sort(sorted, SortedMerge.ByKey);
         foreach (var stored in sorted)
         {
             var newest = stored.Lease == 0 || leases.ContainsKey(stored.Lease) ? stored : WithoutLease(stored);
@@ -139,22 +139,8 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
     private KeyVersion WithoutLease(KeyVersion version)
     {
         OrphanCount++;
-        var detached = version.Reference is { } reference
-            ? KeyVersion.Restored(version.Key, version.ModRevision, version.CreateRevision, version.Version, reference, 0)
-            : KeyVersion.Restored(version.Key, version.ModRevision, version.CreateRevision, version.Version, version.Value, 0);
+        var detached = version.CopyWithLease(0);
         if (version.Older is { } older) detached.LinkOlder(older);
         return detached;
-    }
-
-    private sealed class KeyComparer : IEqualityComparer<byte[]>
-    {
-        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
-
-        public int GetHashCode(byte[] key)
-        {
-            var hash = new HashCode();
-            hash.AddBytes(key);
-            return hash.ToHashCode();
-        }
     }
 }

@@ -18,7 +18,7 @@ namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 /// verifies the hash, and converts the keys, leases, users and roles to a <see cref="KeyValueStore"/> (docs/internals/formats.md,
 /// "A snapshot of etcd").
 /// </summary>
-internal sealed class EtcdSnapshotReader
+internal sealed class EtcdSnapshotReader(BoltFile file, EtcdReadOptions options, List<string> warnings)
 {
     private const int SectorBytes = 512;
     private const int ChunkBytes = 1 << 20;
@@ -26,18 +26,12 @@ internal sealed class EtcdSnapshotReader
 
     private static readonly Version s_newestStorage = new(3, 7);
 
-    private readonly BoltFile _file;
-    private readonly EtcdReadOptions _options;
-    private readonly List<string> _warnings;
     private readonly Dictionary<long, (long TtlSeconds, long Remaining)> _leases = [];
     private long _compacted = CompactedRevision.None;
     private long _index = 1;
     private long _term = 1;
     private Version? _version;
     private bool _hasCorruptAlarm;
-
-    private EtcdSnapshotReader(BoltFile file, EtcdReadOptions options, List<string> warnings) =>
-        (_file, _options, _warnings) = (file, options, warnings);
 
     /// <summary>Reads a snapshot. Large values stay in the file, so the file must stay open while the result is used.</summary>
     /// <exception cref="SnapshotDamagedException">The file is truncated or corrupt.</exception>
@@ -103,34 +97,34 @@ internal sealed class EtcdSnapshotReader
 
     private EtcdSnapshot ReadBuckets(byte[] hash, BoltValues values)
     {
-        _file.Read("meta", ReadMeta);
-        if (_file.Has("cluster"))
-            _file.Read("cluster", (key, value) => _version = key.SequenceEqual("clusterVersion"u8) ? ParseVersion(value) : _version);
-        if (_file.Has("alarm"))
-            _file.Read("alarm", (key, _) => _hasCorruptAlarm |= AlarmMember.Parser.ParseFrom(key).Alarm == AlarmType.Corrupt);
-        _file.Read("lease", ReadLease);
-        var users = new EtcdUsers(_file, _options.QuotaBytes);
+        file.Read("meta", ReadMeta);
+        if (file.Has("cluster"))
+            file.Read("cluster", (key, value) => _version = key.SequenceEqual("clusterVersion"u8) ? ParseVersion(value) : _version);
+        if (file.Has("alarm"))
+            file.Read("alarm", (key, _) => _hasCorruptAlarm |= AlarmMember.Parser.ParseFrom(key).Alarm == AlarmType.Corrupt);
+        file.Read("lease", ReadLease);
+        var users = new EtcdUsers(file, options.QuotaBytes);
         var auth = users.Read();
-        var keys = new EtcdKeys(_file, values, _compacted, _options);
-        _file.Read("key", keys.Add);
-        _file.CheckRemaining();
+        var keys = new EtcdKeys(file, values, _compacted, options);
+        file.Read("key", keys.Add);
+        file.CheckRemaining();
 
         var store = new KeyValueStore();
         var index = keys.Build(_leases);
         store.ReplaceState(new(index, keys.Revision, index.History.Oldest, auth, AlarmSet.None, FeatureLevel.Current));
         CheckQuotas(store.Space.SizeBytes, index.Sizes.DiskBytes);
-        if (_hasCorruptAlarm) _warnings.Add("etcd had raised the alarm CORRUPT. Check that this snapshot comes from a healthy member.");
+        if (_hasCorruptAlarm) warnings.Add("etcd had raised the alarm CORRUPT. Check that this snapshot comes from a healthy member.");
         Warn(keys.OrphanCount, "Keys whose lease does not exist are kept without a lease");
         Warn(users.UnusablePasswordCount, "Users whose stored password is not a bcrypt hash cannot log in, as in etcd");
         Warn(users.EmptyPermissionCount, "Permissions that grant nothing in etcd are not imported");
-        return new(store, _index, _term, hash) { Version = _version, LargestBytes = keys.LargestBytes, Warnings = _warnings };
+        return new(store, _index, _term, hash) { Version = _version, LargestBytes = keys.LargestBytes, Warnings = warnings };
     }
 
     private void ReadMeta(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         // A scheduled compaction may already have removed changes, and etcd completes it when it starts.
         if (key.SequenceEqual("finishedCompactRev"u8) || key.SequenceEqual("scheduledCompactRev"u8))
-            _compacted = Math.Max(_compacted, EtcdKeys.ReadRevision(_file, value).Main);
+            _compacted = Math.Max(_compacted, EtcdKeys.ReadRevision(file, value).Main);
         else if (key.SequenceEqual("consistent_index"u8)) _index = ReadNumber(value);
         else if (key.SequenceEqual("term"u8)) _term = ReadNumber(value);
         else if (key.SequenceEqual("storageVersion"u8) && !value.IsEmpty) CheckStorageVersion(value);
@@ -139,13 +133,13 @@ internal sealed class EtcdSnapshotReader
     private long ReadNumber(ReadOnlySpan<byte> value) =>
         value.Length == sizeof(long) && BinaryPrimitives.ReadInt64BigEndian(value) is >= 0 and < EtcdKeys.MaxNumber and var number
             ? Math.Max(1, number)
-            : throw _file.CorruptionError("its index or term is malformed");
+            : throw file.CorruptionError("its index or term is malformed");
 
     private void CheckStorageVersion(ReadOnlySpan<byte> value)
     {
-        var version = ParseVersion(value) ?? throw _file.CorruptionError("its storage version is malformed");
+        var version = ParseVersion(value) ?? throw file.CorruptionError("its storage version is malformed");
         if (version <= s_newestStorage) return;
-        throw _file.RejectionError(
+        throw file.RejectionError(
             $"it has the storage format of etcd {version}, but this release only reads formats up to {s_newestStorage}. "
             + "Use a later release, or downgrade etcd first");
     }
@@ -155,7 +149,7 @@ internal sealed class EtcdSnapshotReader
         var lease = EtcdLease.Parser.ParseFrom(value);
         if (key.Length != sizeof(long) || BinaryPrimitives.ReadInt64BigEndian(key) != lease.Id || lease.Id == 0
             || lease.TtlSeconds > LeaseTable.MaxTtlSeconds)
-            throw _file.CorruptionError("a lease has an invalid ID or TTL");
+            throw file.CorruptionError("a lease has an invalid ID or TTL");
         var ttlSeconds = Math.Max(lease.TtlSeconds, LeaseTable.MinTtlSeconds);
         _leases.Add(lease.Id, (ttlSeconds, Math.Clamp(lease.RemainingSeconds, 0, ttlSeconds) * TimeSpan.MillisecondsPerSecond));
         CheckQuotas((long)_leases.Count * StoreSpace.LeaseBytes, diskBytes: 0);
@@ -163,11 +157,11 @@ internal sealed class EtcdSnapshotReader
 
     private void CheckQuotas(long memoryBytes, long diskBytes)
     {
-        if (_options.FindExceededQuota(memoryBytes, diskBytes) is { } problem) throw _file.RejectionError(problem);
+        if (options.FindExceededQuota(memoryBytes, diskBytes) is { } problem) throw file.RejectionError(problem);
     }
 
     private void Warn(int count, string text)
     {
-        if (count > 0) _warnings.Add($"{text} (found {count}).");
+        if (count > 0) warnings.Add($"{text} (found {count}).");
     }
 }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
@@ -24,8 +25,6 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
     private const int BcryptCost = 10;
 
     private const int MaxNamedUsers = 20;
-
-    private static readonly Comparer<byte[]> s_byteOrder = Comparer<byte[]>.Create((left, right) => left.SequenceCompareTo(right));
 
     private readonly List<string> _warnings = [];
 
@@ -87,7 +86,7 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
     private static byte[] EncodeRevision(long main, long sub) => [.. EncodeNumber(main), (byte)'_', .. EncodeNumber(sub)];
 
     private static void AddSorted(BoltBuilder bolt, string bucket, IEnumerable<BoltEntry> entries) =>
-        bolt.AddBucket(bucket, entries.OrderBy(entry => entry.Key, s_byteOrder));
+        bolt.AddBucket(bucket, entries.OrderBy(entry => entry.Key, ByteOrder.Instance));
 
     private static IEnumerable<BoltEntry> ToEntries(IEnumerable<EtcdChange> changes)
     {
@@ -146,7 +145,7 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
                 ? Wrap(EncodeText(BCrypt.Net.BCrypt.HashPassword(password, BcryptCost)))
                 : LosesPassword(user) ? ByteString.Empty
                 : Wrap(user.PasswordHash),
-            Roles = { user.Roles.OrderBy(EncodeText, s_byteOrder) },
+            Roles = { user.Roles.OrderBy(EncodeText, ByteOrder.Instance) },
             Options = new() { NoPassword = user.HasNoPassword && password is null },
         }.ToByteArray())));
         AddSorted(bolt, "authRoles", auth.Roles.Values.Select(role => new BoltEntry(EncodeText(role.Name), new Etcd.Auth.Role

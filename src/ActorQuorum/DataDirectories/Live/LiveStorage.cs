@@ -23,47 +23,36 @@ namespace ActorQuorum.DataDirectories.Live;
 /// <item>Check that this build has every processor (user command handler) that the remaining entries need.</item>
 /// </list>
 /// </remarks>
-internal sealed class LiveStorage : IDisposable
+internal sealed class LiveStorage(ulong clusterId, ulong incarnation, DurableState durable, ILogStore log, DataDirectory? ownedDirectory)
+    : IDisposable
 {
-    private readonly DataDirectory? _directory;
-
-    private LiveStorage(ulong clusterId, ulong incarnation, DurableState durable, ILogStore log, DataDirectory? directory)
-    {
-        ClusterId = clusterId;
-        Incarnation = incarnation;
-        Durable = durable;
-        RecoveredIndex = durable.LastIndex;
-        Log = log;
-        _directory = directory;
-    }
-
     /// <summary>
     /// The configured cluster ID, or the new ID that a restore, <c>aq recover</c> or <c>aq solo</c> (which forces a new single-member
     /// cluster) assigned.
     /// </summary>
-    public ulong ClusterId { get; }
+    public ulong ClusterId => clusterId;
 
     /// <summary>
     /// The unique ID of the data directory's content (<see cref="DataDirectory.Incarnation"/>). In-memory storage gets a new value each
     /// time it is opened.
     /// </summary>
-    public ulong Incarnation { get; }
+    public ulong Incarnation => incarnation;
 
     /// <summary>
     /// The recovered Raft state. In a long log, not all payloads are loaded, so read them with <see cref="ReadEntries"/>.
     /// </summary>
-    public DurableState Durable { get; private set; }
+    public DurableState Durable { get; private set; } = durable;
 
     /// <summary>The last index of the log at the start.</summary>
-    public long RecoveredIndex { get; }
+    public long RecoveredIndex { get; } = durable.LastIndex;
 
     /// <summary>Whether the directory was reset. A reset node never bootstraps a new cluster.</summary>
     public bool IsReset { get; private init; }
 
     /// <inheritdoc cref="IdentityFile.IsRebuilt"/>
-    public bool IsRebuilt => _directory is { Identity.IsRebuilt: true };
+    public bool IsRebuilt => ownedDirectory is { Identity.IsRebuilt: true };
 
-    public ILogStore Log { get; }
+    public ILogStore Log => log;
 
     /// <summary>The snapshot files. Null for an in-memory node, which takes a snapshot only when a follower needs one.</summary>
     public SnapshotFiles? Snapshots { get; private init; }
@@ -251,6 +240,6 @@ internal sealed class LiveStorage : IDisposable
     public void Dispose()
     {
         Values?.Dispose();
-        _directory?.Dispose();
+        ownedDirectory?.Dispose();
     }
 }

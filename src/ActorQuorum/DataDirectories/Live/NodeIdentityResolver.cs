@@ -63,17 +63,7 @@ internal static class NodeIdentityResolver
     private static bool IsSame(ClusterJoin? storedJoin, ClusterJoin join) =>
         storedJoin is not null && storedJoin.ClusterId == join.ClusterId && storedJoin.Self == join.Self;
 
-    private static bool HasIdentityFile(IFileSystem files, string directory)
-    {
-        try
-        {
-            return files.List(directory).Contains(IdentityFile.Name);
-        }
-        catch (DirectoryNotFoundException)
-        {
-            return false;
-        }
-    }
+    private static bool HasIdentityFile(IFileSystem files, string directory) => files.ListIfExists(directory).Contains(IdentityFile.Name);
 
     private static DataDirectoryException WrongClusterError(string directory, ClusterJoin? storedJoin, ClusterJoin join) => new(
         $"The data directory {directory} belongs to "

@@ -77,7 +77,7 @@ internal static class DataDirectoryReset
     private static void WriteNewEra(IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes, Action<ILogStore> fill)
     {
         foreach (string directory in (string[])
-            [DataDirectory.GetLogDirectory(root, identity.Era), DataDirectory.GetSnapshotDirectory(root, identity.Era)])
+            [EraDirectories.GetLogPath(root, identity.Era), EraDirectories.GetSnapshotPath(root, identity.Era)])
         {
             files.CreateDirectory(directory);
             EraDirectories.DeleteFiles(files, directory);
@@ -85,7 +85,7 @@ internal static class DataDirectoryReset
         }
 
         EraDirectories.DeleteFiles(files, EraDirectories.GetValuePath(root, identity.Era));
-        using WriteAheadLog log = WriteAheadLog.Open(files, DataDirectory.GetLogDirectory(root, identity.Era), new()
+        using WriteAheadLog log = WriteAheadLog.Open(files, EraDirectories.GetLogPath(root, identity.Era), new()
         {
             ClusterId = identity.ClusterId,
             Member = identity.Member,

@@ -34,7 +34,7 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
     {
         oldFiles ??= FindFilesOfIndex(store);
         header = header with { HasReferences = oldFiles is not null || HasLargeValues(store) };
-        var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
+        var snapshots = new SnapshotFiles(files, EraDirectories.GetSnapshotPath(root, identity.Era), identity.ClusterId);
         using var newValues = new ValueStore(files, _valueDirectory, new() { FileBytes = valueFileBytes });
         var copier = new ValueCopier(newValues, requireFreeSpace: _ => { });
         if (oldFiles is not null) ReuseFiles(oldFiles, newValues.Files, includesIndex: salvage is null);

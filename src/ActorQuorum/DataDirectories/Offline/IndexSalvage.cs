@@ -1,5 +1,6 @@
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
@@ -82,9 +83,9 @@ internal sealed class IndexSalvage
     {
         var candidates = Runs.Select(run => run.Slices.SelectMany(slice => slice.File.ListIntactKeys().Where(key => IsIn(slice, key))));
         byte[]? previous = null;
-        foreach (var key in SortedMerge.Read(candidates, Compare))
+        foreach (var key in SortedMerge.Read(candidates, ByteOrder.Instance.Compare))
         {
-            if (previous is not null && Compare(previous, key) == 0) continue;
+            if (previous is not null && previous.AsSpan().SequenceEqual(key)) continue;
             previous = key;
             if (TryFindLive(key) is { } version) yield return version;
         }
@@ -97,9 +98,7 @@ internal sealed class IndexSalvage
     /// </summary>
     public ValueReference? Locate(KeyVersion version) => ValueMover.Locate(_layers.Files[0].Store, version);
 
-    private static int Compare(byte[] left, byte[] right) => left.AsSpan().SequenceCompareTo(right);
-
-    private static bool HasIntactValue(KeyVersion version)
+    public static bool HasIntactValue(KeyVersion version)
     {
         try
         {
@@ -115,7 +114,7 @@ internal sealed class IndexSalvage
     private static List<KeyRange> MergeOverlapping(IEnumerable<KeyRange> ranges)
     {
         List<KeyRange> joined = [];
-        foreach (var range in ranges.Where(range => !range.IsEmpty).OrderBy(range => range.From, Comparer<byte[]>.Create(Compare)))
+        foreach (var range in ranges.Where(range => !range.IsEmpty).OrderBy(range => range.From, ByteOrder.Instance))
         {
             if (joined.Count > 0 && joined[^1].Overlaps(range)) joined[^1] = joined[^1].Union(range);
             else joined.Add(range);

@@ -17,30 +17,17 @@ namespace ActorQuorum.DataDirectories.Offline;
 /// recover</c> turn it into a new single-member cluster, like etcd's <c>--force-new-cluster</c>. The directory stays locked until this
 /// object is disposed, so the node cannot start in the meantime.
 /// </summary>
-internal sealed class OfflineNodeStore : IDisposable
+internal sealed class OfflineNodeStore(IFileSystem files, DataDirectory directory, ClusterIdentity configured, StorageOptions options)
+    : IDisposable
 {
     /// <summary>
     /// The number of entries that a new cluster appends: its configuration, its feature level and the command that skips revisions.
     /// </summary>
     public const int BootstrapEntries = 3;
 
-    private readonly IFileSystem _files;
-    private readonly DataDirectory _directory;
-    private readonly ClusterIdentity _configured;
-    private readonly long _segmentSizeBytes;
-    private readonly StorageOptions _options;
     private OfflineStorage? _storage;
 
-    private OfflineNodeStore(IFileSystem files, DataDirectory directory, ClusterIdentity configured, StorageOptions options)
-    {
-        _files = files;
-        _directory = directory;
-        _configured = configured;
-        _segmentSizeBytes = options.SegmentSizeBytes;
-        _options = options;
-    }
-
-    public IdentityFile Identity => _directory.Identity;
+    public IdentityFile Identity => directory.Identity;
 
     /// <summary>Opens the data directory of the configured node.</summary>
     /// <exception cref="DataDirectoryException">The directory does not exist, belongs to another node, or its node is running.</exception>
@@ -85,7 +72,7 @@ internal sealed class OfflineNodeStore : IDisposable
     public StoredState Read()
     {
         _storage?.Dispose();
-        _storage = new OfflineStorage(_files, _directory, _options);
+        _storage = new OfflineStorage(files, directory, options);
         return new StoredState(_storage.Snapshot, _storage.Durable) { Source = _storage };
     }
 
@@ -112,7 +99,7 @@ internal sealed class OfflineNodeStore : IDisposable
     {
         if (stored.LastIndex == 0)
             throw new DataDirectoryException(
-                $"{_directory.Root} has no log entries yet. Start a new node with its own configuration instead.");
+                $"{directory.Root} has no log entries yet. Start a new node with its own configuration instead.");
         var lineage = GetLineage(stored).Derive(intent, DataDirectory.NextNonZero(newClusterId), now.ToUnixTimeMilliseconds());
         IdentityFile identity = Identity with
         {
@@ -128,7 +115,8 @@ internal sealed class OfflineNodeStore : IDisposable
         try
         {
             MakeSoloDirectory(
-                _files, _directory.Root, identity, lineage, _configured.Self, stored, _segmentSizeBytes, now, [skip, .. discardCommands]);
+                files, directory.Root, identity, lineage, configured.Self, stored, options.SegmentSizeBytes, now,
+                [skip, .. discardCommands]);
             return identity;
         }
         catch (ValueUnavailableException failure)
@@ -142,18 +130,18 @@ internal sealed class OfflineNodeStore : IDisposable
 
     /// <summary>Switches to an empty next era (generation of the directory's data).</summary>
     private void Clear(Func<ulong> newIncarnation, ulong clusterId) => DataDirectoryReset.Begin(
-        _files,
-        _directory.Root,
+        files,
+        directory.Root,
         Identity with
         {
             ClusterId = clusterId, Incarnation = DataDirectory.NextNonZero(newIncarnation), Era = Identity.Era + 1, IsReset = true,
         },
-        _segmentSizeBytes);
+        options.SegmentSizeBytes);
 
     public void Dispose()
     {
         _storage?.Dispose();
-        _directory.Dispose();
+        directory.Dispose();
     }
 
     /// <summary>Replaces the directory's content with that of a single-member cluster, whose log ends with the given commands.</summary>
@@ -223,15 +211,7 @@ internal sealed class OfflineNodeStore : IDisposable
             var (view, scan, lost) = (Snapshot.View, new ValueScan(), new List<StoredValue>());
             scan.Advance(view.Index, long.MaxValue, (version, _) =>
             {
-                try
-                {
-                    version.Read(fillsCache: false);
-                }
-                catch (ValueUnavailableException)
-                {
-                    if (LostKey.IsInUse(view, version)) lost.Add(version);
-                }
-
+                if (!IndexSalvage.HasIntactValue(version) && LostKey.IsInUse(view, version)) lost.Add(version);
                 return 0;
             });
             return LostKey.Group(view, lost);

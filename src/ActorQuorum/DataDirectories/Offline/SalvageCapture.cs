@@ -27,11 +27,9 @@ internal sealed class SalvageCapture(StateHeader header, IndexSalvage salvage, V
     public bool WriteNext(ISnapshotSink sink, long budgetBytes)
     {
         foreach (var version in salvage.ListKept()) Add(version);
-        _writer.EndFileAtOnce(next: null);
 
         // A sorted run needs at least one file, even if no key was rescued.
-        _writer.RequireFile();
-        _writer.EndFileAtOnce(next: null);
+        _writer.Complete(requiresFile: true);
 
         var run = new SortedRun(_writer.Files);
 

@@ -38,14 +38,6 @@ internal sealed class FileWindow : IFile
         return count;
     }
 
-    public void Preallocate(int bytes)
-    {
-    }
-
-    public void Trim()
-    {
-    }
-
     public void Flush()
     {
     }

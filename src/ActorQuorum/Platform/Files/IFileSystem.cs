@@ -99,10 +99,14 @@ internal interface IFile : INamedFile, IDisposable
     /// Preallocates space by writing zeros after the content. Later appends overwrite the zeros without changing the file size, so a
     /// flush does not have to write metadata. After a crash, the file may still end with the zeros. Does nothing if the disk is full.
     /// </summary>
-    void Preallocate(int bytes);
+    void Preallocate(int bytes)
+    {
+    }
 
     /// <summary>Removes unused preallocated space. Durable only after <see cref="Flush"/>.</summary>
-    void Trim();
+    void Trim()
+    {
+    }
 
     /// <summary>
     /// Reads at <paramref name="offset"/>. Returns the number of bytes read, which is less than requested only at the end of the file.

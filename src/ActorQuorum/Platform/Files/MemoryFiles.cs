@@ -36,7 +36,7 @@ internal sealed class MemoryFiles : IFileSystem
         {
             if (!_files.TryGetValue(path, out Content? content))
                 _files[path] = content = create ? new Content() : throw new FileNotFoundException($"There is no file {path}.", path);
-            return new OpenFile(content);
+            return content;
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed class MemoryFiles : IFileSystem
     public IDisposable? TryLock(string path) => throw new NotSupportedException("In-memory files cannot be locked.");
 
     /// <summary>Stores the content in chunks, because a single array has a size limit and must be copied to grow.</summary>
-    private sealed class Content
+    private sealed class Content : IFile
     {
         private const int ChunkBytes = 1 << 20;
         private readonly Lock _gate = new();
@@ -110,28 +110,12 @@ internal sealed class MemoryFiles : IFileSystem
                 return total;
             }
         }
-    }
-
-    private sealed class OpenFile(Content content) : IFile
-    {
-        public long Length => content.Length;
-
-        public void Append(ReadOnlySpan<byte> bytes) => content.Append(bytes);
-
-        public void Preallocate(int bytes)
-        {
-        }
-
-        public void Trim()
-        {
-        }
-
-        public int Read(long offset, Span<byte> into) => content.Read(offset, into);
 
         public void Flush()
         {
         }
 
+        /// <summary>Does nothing, because everyone who opens the file shares this object.</summary>
         public void Dispose()
         {
         }

@@ -14,9 +14,5 @@ internal abstract class ReadOnlyFile : IFile
 
     public void Append(ReadOnlySpan<byte> bytes) => throw new NotSupportedException();
 
-    public void Preallocate(int bytes) => throw new NotSupportedException();
-
-    public void Trim() => throw new NotSupportedException();
-
     public void Flush() => throw new NotSupportedException();
 }

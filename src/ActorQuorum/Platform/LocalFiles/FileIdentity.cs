@@ -30,37 +30,21 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
     /// <summary>Returns a number for the time at which a file was created, or null if the file system does not record it.</summary>
     public static long? FindCreationTime(string path)
     {
-        try
-        {
-            // On Linux, .NET would report a modification time instead.
-            if (!OperatingSystem.IsLinux()) return File.GetCreationTimeUtc(path).Ticks;
-            return GetStatus(CurrentDirectory, path, 0, BirthTime, out var status) == 0 && (status.Mask & BirthTime) != 0
-                ? unchecked(status.BirthSeconds * 1_000_000_000 + status.BirthNanoseconds)
-                : null;
-        }
-        catch (EntryPointNotFoundException)
-        {
-            return null;
-        }
+        // On Linux, .NET would report a modification time instead.
+        if (!OperatingSystem.IsLinux()) return File.GetCreationTimeUtc(path).Ticks;
+        return FindStatus(path, BirthTime) is { } status && (status.Mask & BirthTime) != 0
+            ? unchecked(status.BirthSeconds * 1_000_000_000 + status.BirthNanoseconds)
+            : null;
     }
 
     /// <summary>Returns the ID of the user who owns a file, or null if the file is missing or the system is not Linux.</summary>
-    public static uint? FindOwner(string path)
-    {
-        try
-        {
-            return OperatingSystem.IsLinux() && GetStatus(CurrentDirectory, path, 0, Owner, out var status) == 0 ? status.UserId : null;
-        }
-        catch (EntryPointNotFoundException)
-        {
-            return null;
-        }
-    }
+    public static uint? FindOwner(string path) => FindStatus(path, Owner)?.UserId;
 
     /// <inheritdoc cref="INamedFile.FindChange"/>
     public string? FindChange(long minLength)
     {
-        if (!s_hasStatx || !TryGetStatus(out var pathStatus)) return FindChangePortably(minLength);
+        if (FindStatus(path, InodeAndSize) is not { } pathStatus || (pathStatus.Mask & InodeAndSize) != InodeAndSize)
+            return FindChangePortably(minLength);
 
         // The open file's identity is cached, so it is queried only on the first call or when the path seems to have changed.
         if (_handleIdentity != (pathStatus.Device, pathStatus.Inode))
@@ -91,16 +75,17 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
         }
     }
 
-    private bool TryGetStatus(out Status status)
+    /// <summary>Calls <c>statx</c>. Returns null if the call fails, or if the system does not have it.</summary>
+    private static Status? FindStatus(string path, uint mask)
     {
         try
         {
-            return GetStatus(CurrentDirectory, path, 0, InodeAndSize, out status) == 0 && (status.Mask & InodeAndSize) == InodeAndSize;
+            return s_hasStatx && GetStatus(CurrentDirectory, path, 0, mask, out var status) == 0 ? status : null;
         }
         catch (EntryPointNotFoundException)
         {
-            status = default;
-            return s_hasStatx = false;
+            s_hasStatx = false;
+            return null;
         }
     }
 

@@ -19,11 +19,7 @@ internal sealed class LocalFileSystem : IFileSystem
     {
         // Windows would report an invalid parameter.
         if (OperatingSystem.IsWindows() && File.Exists(directory)) throw new DirectoryNotFoundException($"{directory} is not a directory.");
-        string[] names = Directory.GetFiles(directory);
-        for (int i = 0; i < names.Length; i++)
-            names[i] = Path.GetFileName(names[i]);
-        Array.Sort(names, StringComparer.Ordinal);
-        return names;
+        return [.. Directory.EnumerateFiles(directory).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
     }
 
     public IFile Open(string path, bool create) => OpenWhenFree(path, () => new(path, create));

@@ -13,33 +13,27 @@ internal enum MetricKind
 /// Aggregates the measurements of one instrument for <see cref="MetricReader"/>, with one series for each set of tags, like a Prometheus
 /// metric family. Recording allocates memory only for a new set of tags.
 /// </summary>
-internal sealed class MetricFamily
+internal sealed class MetricFamily(Instrument instrument)
 {
     // Bounds memory use if a bug produces unlimited tag values. Additional tag sets share one overflow series.
     private const int MaxSeries = 512;
 
-    private readonly Instrument _instrument;
-    private readonly MetricKind _kind;
-    private readonly double[] _bounds;
+    private readonly MetricKind _kind = instrument switch
+    {
+        Histogram<double> or Histogram<long> => MetricKind.Histogram,
+        Counter<long> or ObservableCounter<long> => MetricKind.Counter,
+        _ => MetricKind.Gauge,
+    };
+
+    private readonly double[] _bounds = instrument switch
+    {
+        Histogram<double> { Advice.HistogramBucketBoundaries: { } bounds } => [.. bounds],
+        Histogram<long> { Advice.HistogramBucketBoundaries: { } bounds } => [.. bounds.Select(bound => (double)bound)],
+        _ => [],
+    };
+
     private readonly Lock _gate = new();
     private readonly List<MetricSeries> _series = [];
-
-    public MetricFamily(Instrument instrument)
-    {
-        _instrument = instrument;
-        _kind = instrument switch
-        {
-            Histogram<double> or Histogram<long> => MetricKind.Histogram,
-            Counter<long> or ObservableCounter<long> => MetricKind.Counter,
-            _ => MetricKind.Gauge,
-        };
-        _bounds = instrument switch
-        {
-            Histogram<double> { Advice.HistogramBucketBoundaries: { } bounds } => [.. bounds],
-            Histogram<long> { Advice.HistogramBucketBoundaries: { } bounds } => [.. bounds.Select(bound => (double)bound)],
-            _ => [],
-        };
-    }
 
     public void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
@@ -47,7 +41,7 @@ internal sealed class MetricFamily
         {
             var series = Find(tags);
             if (_kind == MetricKind.Histogram) series.Observe(value, _bounds);
-            else if (_instrument.IsObservable) series.Value = value;
+            else if (instrument.IsObservable) series.Value = value;
             else series.Value += value;
         }
     }
@@ -55,7 +49,7 @@ internal sealed class MetricFamily
     /// <summary>Clears an observable instrument's values before a collection. Its callback then reports the current values.</summary>
     public void BeginCollecting()
     {
-        if (!_instrument.IsObservable) return;
+        if (!instrument.IsObservable) return;
         lock (_gate) _series.Clear();
     }
 
@@ -64,7 +58,7 @@ internal sealed class MetricFamily
         lock (_gate)
         {
             return new(
-                _instrument.Name, _instrument.Unit ?? "", _instrument.Description ?? "", _kind, _bounds,
+                instrument.Name, instrument.Unit ?? "", instrument.Description ?? "", _kind, _bounds,
                 [.. _series.Select(series => series.Snapshot())]);
         }
     }
@@ -99,7 +93,7 @@ internal sealed class MetricSeries(KeyValuePair<string, object?>[] tags, int bou
     {
         if (other.Length != tags.Length) return false;
         for (var i = 0; i < tags.Length; i++)
-            if (!ReferenceEquals(tags[i].Value, other[i].Value) && !Equals(tags[i].Value, other[i].Value) || tags[i].Key != other[i].Key)
+            if (!Equals(tags[i].Value, other[i].Value) || tags[i].Key != other[i].Key)
                 return false;
         return true;
     }

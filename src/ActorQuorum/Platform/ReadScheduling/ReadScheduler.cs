@@ -30,7 +30,9 @@ internal readonly record struct ReadSchedulingOptions(Requester? Requester, Canc
 /// </list>
 /// See docs/internals/architecture.md, "Read scheduling".
 /// </remarks>
-internal sealed class ReadScheduler
+/// <param name="time">The node's clock.</param>
+/// <param name="longSlots">The number of threads in each lane but the first.</param>
+internal sealed class ReadScheduler(TimeProvider time, int longSlots)
 {
     /// <summary>The maximum cost of a read in the first lane, which is a few milliseconds of work.</summary>
     public const long ShortSteps = 8 * ReadMeter.SharedSteps;
@@ -40,21 +42,10 @@ internal sealed class ReadScheduler
 
     private static readonly long[] s_limits = [ShortSteps, 8 * ShortSteps, 64 * ShortSteps, long.MaxValue];
 
-    private readonly TimeProvider _time;
-    private readonly FairSemaphore[] _lanes;
-    private readonly ReaderThreads _threads;
+    private readonly FairSemaphore[] _lanes = [.. s_limits.Select((_, lane) => new FairSemaphore(lane == 0 ? ShortSlots : longSlots))];
+    private readonly ReaderThreads _threads = new(ShortSlots + (longSlots * (s_limits.Length - 1)));
     private readonly object _pauseGate = new();
     private volatile int _pauseMilliseconds;
-
-    /// <summary>Creates the lanes.</summary>
-    /// <param name="time">The node's clock.</param>
-    /// <param name="longSlots">The number of threads in each lane but the first.</param>
-    public ReadScheduler(TimeProvider time, int longSlots)
-    {
-        _time = time;
-        _lanes = [.. s_limits.Select((_, lane) => new FairSemaphore(lane == 0 ? ShortSlots : longSlots))];
-        _threads = new(ShortSlots + (longSlots * (s_limits.Length - 1)));
-    }
 
     /// <summary>
     /// The default number of threads in each lane but the first: one less than the CPU count, but at least two, so that one very long read
@@ -90,17 +81,17 @@ internal sealed class ReadScheduler
         for (var steps = options.Steps; ;)
         {
             var attempt = new ReadAttempt(this, FindLane(steps), options.CancellationToken);
-            var queuedAt = _time.GetTimestamp();
+            var queuedAt = time.GetTimestamp();
             try
             {
-                await _lanes[attempt.Lane].EnterAsync(connection, maxWait, _time, options.CancellationToken).ConfigureAwait(false);
+                await _lanes[attempt.Lane].EnterAsync(connection, maxWait, time, options.CancellationToken).ConfigureAwait(false);
             }
             finally
             {
-                requester?.QueueTime += _time.GetElapsedTime(queuedAt);
+                requester?.QueueTime += time.GetElapsedTime(queuedAt);
             }
 
-            var startedAt = _time.GetTimestamp();
+            var startedAt = time.GetTimestamp();
             try
             {
                 return await _threads.RunAsync(() => attempt.Execute(read), CancellationToken.None).ConfigureAwait(false);
@@ -111,7 +102,7 @@ internal sealed class ReadScheduler
             }
             finally
             {
-                requester?.RunTime += _time.GetElapsedTime(startedAt);
+                requester?.RunTime += time.GetElapsedTime(startedAt);
             }
         }
     }

@@ -11,21 +11,10 @@ namespace ActorQuorum.StateMachine.Auth;
 /// also affects commands that are already in the log. The rules match etcd 3.5. A <see cref="CallerKind.Process"/> caller is code in a
 /// member's own process, and is always permitted.
 /// </summary>
-internal struct AccessRules
+internal struct AccessRules(AuthState auth, AuthUser user, IKeyReader index)
 {
-    private readonly AuthState _auth;
-    private readonly AuthUser _user;
-    private readonly IKeyReader _index;
-
     /// <summary>The leases already checked for this request. A transaction can contain many puts with the same lease.</summary>
     private HashSet<long>? _checkedLeases;
-
-    private AccessRules(AuthState auth, AuthUser user, IKeyReader index)
-    {
-        _auth = auth;
-        _user = user;
-        _index = index;
-    }
 
     /// <summary>Checks a command or query. Like every check in this type, it returns null to permit the request.</summary>
     /// <returns>The rejection, or null if the request is permitted. A malformed request also yields null and fails later.</returns>
@@ -67,7 +56,7 @@ internal struct AccessRules
         CommandKind.LeaseRevoke or CommandKind.LeaseAccess =>
             LeaseFields.Read(request, out var lease) is not null || IsPermitted(KeyAccess.Write, lease.Id),
         CommandKind.LeaseKeys => LeaseFields.Read(request, out var lease) is not null || IsPermitted(KeyAccess.Read, lease.Id),
-        CommandKind.Leases => AreAllPermitted(KeyAccess.Read, _index.Leases.All),
+        CommandKind.Leases => AreAllPermitted(KeyAccess.Read, index.Leases.All),
         _ => false,
     };
 
@@ -84,7 +73,7 @@ internal struct AccessRules
     /// </summary>
     private bool CanAttachToLease(long id)
     {
-        if (id == 0 || _index.Leases.Find(id) is null) return true;
+        if (id == 0 || index.Leases.Find(id) is null) return true;
         _checkedLeases ??= [];
         return !_checkedLeases.Add(id) || IsPermitted(KeyAccess.Write, id);
     }
@@ -121,24 +110,24 @@ internal struct AccessRules
         _ => throw new InvalidOperationException($"Unexpected operation kind {kind} in a validated transaction."),
     };
 
-    private bool IsPermitted(KeyAccess access, KeyInterval interval) => _auth.Permits(_user, access, interval);
+    private bool IsPermitted(KeyAccess access, KeyInterval interval) => auth.Permits(user, access, interval);
 
     /// <summary>
     /// Requires access to every key attached to the lease, because revoking or renewing the lease affects all of those keys.
     /// </summary>
     private readonly bool IsPermitted(KeyAccess access, long leaseId) =>
-        _index.Leases.Find(leaseId) is not { } lease || AreKeysPermitted(access, lease, _index);
+        index.Leases.Find(leaseId) is not { } lease || AreKeysPermitted(access, lease, index);
 
-    private readonly bool AreKeysPermitted(KeyAccess access, Lease lease, IKeyReader index)
+    private readonly bool AreKeysPermitted(KeyAccess access, Lease lease, IKeyReader reader)
     {
-        var rights = _auth.GetRights(_user, access);
-        return rights.Covers(from => index.FindLeaseKey(lease, from, isAcceptable: rights.CoversKey));
+        var rights = auth.GetRights(user, access);
+        return rights.Covers(from => reader.FindLeaseKey(lease, from, isAcceptable: rights.CoversKey));
     }
 
     private readonly bool AreAllPermitted(KeyAccess access, IEnumerable<Lease> leases)
     {
         foreach (var lease in leases)
-            if (!AreKeysPermitted(access, lease, _index)) return false;
+            if (!AreKeysPermitted(access, lease, index)) return false;
         return true;
     }
 }

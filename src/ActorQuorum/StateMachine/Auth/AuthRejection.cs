@@ -1,16 +1,12 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Operations;
+using static ActorQuorum.StateMachine.Operations.GrpcCode;
 
 namespace ActorQuorum.StateMachine.Auth;
 
 /// <summary>Authentication and permission errors, with etcd's codes and messages.</summary>
 internal static class AuthRejection
 {
-    private const int InvalidArgument = 3;
-    private const int PermissionDenied = 7;
-    private const int FailedPrecondition = 9;
-    private const int Unauthenticated = 16;
-
     /// <summary>The user name is missing: the caller did not log in, or the request contains no name.</summary>
     public static Rejection NoUser { get; } = new(InvalidArgument, EtcdErrors.NoUser);
 

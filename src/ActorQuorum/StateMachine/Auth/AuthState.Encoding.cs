@@ -17,19 +17,14 @@ internal sealed partial class AuthState
         Roles = { Roles.Values.Select(role => new StoredRole { Name = role.Name, Permissions = { role.Permissions.Select(Store) } }) },
     }.ToByteArray();
 
-    public void WriteTo(ISnapshotSink sink)
-    {
-        var bytes = Encode();
-        sink.WriteNumber(bytes.Length);
-        sink.Write(bytes);
-    }
+    public void WriteTo(ISnapshotSink sink) => sink.WriteSized(Encode());
 
     /// <exception cref="Platform.Files.SnapshotDamagedException">The state cannot be decoded.</exception>
     public static AuthState ReadFrom(ISnapshotSource source)
     {
         try
         {
-            return From(StoredAuth.Parser.ParseFrom(source.ReadBytes(source.ReadNumber(), "the list of users")));
+            return From(StoredAuth.Parser.ParseFrom(source.ReadSized("the list of users")));
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException)
         {

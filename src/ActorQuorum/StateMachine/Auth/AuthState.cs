@@ -8,21 +8,11 @@ namespace ActorQuorum.StateMachine.Auth;
 /// <summary>
 /// The replicated users and roles, and whether their permissions are enforced. Instances are immutable, so any thread can read them.
 /// </summary>
-internal sealed partial class AuthState
+internal sealed partial class AuthState(
+    bool isEnabled, long revision, ReadOnlyMemory<byte> tokenKey,
+    ImmutableSortedDictionary<string, AuthUser> users, ImmutableSortedDictionary<string, AuthRole> roles, long sizeBytes)
 {
     private readonly ConcurrentDictionary<string, UserRights> _rights = new(StringComparer.Ordinal);
-
-    private AuthState(
-        bool isEnabled, long revision, ReadOnlyMemory<byte> tokenKey,
-        ImmutableSortedDictionary<string, AuthUser> users, ImmutableSortedDictionary<string, AuthRole> roles, long sizeBytes)
-    {
-        IsEnabled = isEnabled;
-        Revision = revision;
-        TokenKey = tokenKey;
-        Users = users;
-        Roles = roles;
-        SizeBytes = sizeBytes;
-    }
 
     /// <summary>No users and no roles. As in etcd, the first revision is 1.</summary>
     public static AuthState Initial { get; } = new(
@@ -33,10 +23,10 @@ internal sealed partial class AuthState
     /// <summary>A state that denies every client: authentication is enabled and there are no users.</summary>
     public static AuthState Locked { get; } = new(isEnabled: true, revision: 1, default, Initial.Users, Initial.Roles, sizeBytes: 0);
 
-    public bool IsEnabled { get; }
+    public bool IsEnabled => isEnabled;
 
     /// <summary>etcd's auth revision, which every change increments except enabling authentication.</summary>
-    public long Revision { get; }
+    public long Revision => revision;
 
     /// <summary>A number for detecting changes. Unlike <see cref="Revision"/>, it also increases when authentication is enabled.</summary>
     public long Version => (Revision * 2) + (IsEnabled ? 1 : 0);
@@ -45,17 +35,17 @@ internal sealed partial class AuthState
     /// The key that signs user tokens. Enabling authentication always sets a new key. After a restore, and when the cluster reaches
     /// <see cref="Platform.FeatureLevel.PrivateTokenKey"/>, the key is empty until the next login sets one.
     /// </summary>
-    public ReadOnlyMemory<byte> TokenKey { get; }
+    public ReadOnlyMemory<byte> TokenKey => tokenKey;
 
-    public ImmutableSortedDictionary<string, AuthUser> Users { get; }
+    public ImmutableSortedDictionary<string, AuthUser> Users => users;
 
-    public ImmutableSortedDictionary<string, AuthRole> Roles { get; }
+    public ImmutableSortedDictionary<string, AuthRole> Roles => roles;
 
     /// <summary>Whether a user still has a password hash from etcd.</summary>
     public bool HasBcryptHashes => Users.Values.Any(user => BcryptHash.ReadCost(user.PasswordHash.Span) is not null);
 
     /// <summary>The approximate memory usage: the sum of the sizes of all users and roles, which each change adjusts.</summary>
-    public long SizeBytes { get; }
+    public long SizeBytes => sizeBytes;
 
     private RoleHolders Holders { get; init; } = RoleHolders.Empty;
 

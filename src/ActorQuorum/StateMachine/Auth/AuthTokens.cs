@@ -147,17 +147,9 @@ internal sealed class AuthTokens(TimeProvider time)
             if (time.GetElapsedTime(cached.LastTimestamp) > IdleTime) _cache.TryRemove(token, out _);
     }
 
-    private sealed class CachedToken(Caller caller, ReadOnlyMemory<byte> key, DateTimeOffset issuedAt, long logouts)
+    private sealed record CachedToken(Caller Caller, ReadOnlyMemory<byte> Key, DateTimeOffset IssuedAt, long Logouts)
     {
         private long _lastTimestamp;
-
-        public Caller Caller { get; } = caller;
-
-        public ReadOnlyMemory<byte> Key { get; } = key;
-
-        public DateTimeOffset IssuedAt { get; } = issuedAt;
-
-        public long Logouts { get; } = logouts;
 
         public long LastTimestamp
         {

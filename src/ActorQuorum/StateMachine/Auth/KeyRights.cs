@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine.Auth;
 
@@ -90,12 +91,5 @@ internal sealed class KeyRights
 
         public bool EndsAfter(Interval other) =>
             other.End is { } otherEnd && (End is not { } end || end.Span.SequenceCompareTo(otherEnd.Span) > 0);
-    }
-
-    private sealed class ByteOrder : IComparer<ReadOnlyMemory<byte>>
-    {
-        public static ByteOrder Instance { get; } = new();
-
-        public int Compare(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceCompareTo(y.Span);
     }
 }

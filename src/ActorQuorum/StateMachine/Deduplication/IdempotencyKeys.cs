@@ -114,8 +114,7 @@ internal sealed class IdempotencyKeys
             Span<byte> key = stackalloc byte[16];
             BinaryPrimitives.WriteUInt128LittleEndian(key, Write.Key);
             sink.Write(key);
-            sink.WriteNumber(Write.Fingerprint);
-            sink.WriteNumber(Index);
+            sink.WriteNumbers(Write.Fingerprint, Index);
             ResultBudget.Write(sink, Result);
         }
     }

@@ -45,17 +45,15 @@ internal sealed class ResultBudget(long limitBytes)
     public static void Write(ISnapshotSink sink, CommandResult result)
     {
         var body = result.IsSuccess ? result.Payload.Span : Encoding.UTF8.GetBytes(result.Error!);
-        sink.WriteNumber(result.Code);
-        sink.WriteNumber(result.Revision);
-        sink.WriteNumber(body.Length);
-        sink.Write(body);
+        sink.WriteNumbers(result.Code, result.Revision);
+        sink.WriteSized(body);
     }
 
     public CommandResult Read(ISnapshotSource source)
     {
         var (code, revision) = (source.ReadNumber(), source.ReadNumber());
         if (code > MaxCode) throw source.CorruptionError($"a kept result has the code {code}");
-        var body = source.ReadBytes(source.ReadNumber(), "a kept result");
+        var body = source.ReadSized("a kept result");
         CommandResult result = code == 0 ? new(0, null, revision, body) : new((int)code, Encoding.UTF8.GetString(body), revision, default);
         SizeBytes += SizeOf(result);
         return result;

@@ -106,11 +106,7 @@ internal sealed class WriteSessions
             (_evictedUpTo, _byLastUse.Select(session => session with { Results = [.. session.Results] }).ToList());
         return sessions
             .SelectMany(session => session.Results.Select(each => (Action<ISnapshotSink>)each.WriteTo).Prepend(session.WriteTo))
-            .Prepend(sink =>
-            {
-                sink.WriteNumber(evictedUpTo);
-                sink.WriteNumber(sessions.Count);
-            });
+            .Prepend(sink => sink.WriteNumbers(evictedUpTo, sessions.Count));
     }
 
     public static WriteSessions ReadFrom(ISnapshotSource source)
@@ -174,8 +170,7 @@ internal sealed class WriteSessions
 
         public void WriteTo(ISnapshotSink sink)
         {
-            sink.WriteNumber(Number);
-            sink.WriteNumber(Index);
+            sink.WriteNumbers(Number, Index);
             ResultBudget.Write(sink, Result);
         }
     }
@@ -211,10 +206,7 @@ internal sealed class WriteSessions
             sink.WriteId(Id);
             sink.WriteNumber(Owner is null ? 0 : owner.Length + 1);
             sink.Write(owner);
-            sink.WriteNumber(Floor);
-            sink.WriteNumber(EvictedUpTo);
-            sink.WriteNumber(LastUse);
-            sink.WriteNumber(Results.Count);
+            sink.WriteNumbers(Floor, EvictedUpTo, LastUse, Results.Count);
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
 
         _leaf.Insert(_leaf.Count, new IndexSlot(key, newest));
         Live += newest.IsLive ? 1 : 0;
-        AddSizes(newest);
+        for (var version = newest; version is not null; version = version.Older) Sizes = Sizes.With(version, version.Older);
         if (newest.Lease == 0) return;
         if (!_keysByLease.TryGetValue(newest.Lease, out var keys)) _keysByLease[newest.Lease] = keys = [];
         keys.Add(key);
@@ -63,39 +63,14 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
         return level[0].Node;
     }
 
-    /// <summary>Adds the sizes of a key's versions, oldest first.</summary>
-    private void AddSizes(KeyVersion newest)
-    {
-        if (newest.Older is null)
-        {
-            Sizes = Sizes.With(newest, null);
-            return;
-        }
-
-        List<KeyVersion> versions = [];
-        for (var version = newest; version is not null; version = version.Older)
-        {
-            versions.Add(version);
-        }
-
-        for (var i = versions.Count - 1; i >= 0; i--)
-        {
-            Sizes = Sizes.With(versions[i], versions[i].Older);
-        }
-    }
-
     private static List<IndexChild> BuildParentLevel(List<IndexChild> nodes)
     {
-        var branches = new List<IndexChild>((nodes.Count / IndexNode.Capacity) + 1);
-        for (var from = 0; from < nodes.Count; from += IndexNode.Capacity)
+        List<IndexChild> branches = [];
+        foreach (var children in nodes.Chunk(IndexNode.Capacity))
         {
             var branch = new IndexBranch(generation: 0);
-            for (var i = from; i < Math.Min(from + IndexNode.Capacity, nodes.Count); i++)
-            {
-                branch.Insert(branch.Count, nodes[i]);
-            }
-
-            branches.Add(new IndexChild(nodes[from].LowKey, branch, branch.Counts));
+            foreach (var child in children) branch.Insert(branch.Count, child);
+            branches.Add(new IndexChild(children[0].LowKey, branch, branch.Counts));
         }
 
         return branches;

@@ -78,7 +78,9 @@ internal sealed class IndexLeaf(long generation) : IndexNode(generation)
 
     private Span<byte> Tags => ((Span<byte>)_tags)[..Count];
 
-    public IndexLeaf Copy(long generation) => new(generation) { Count = Count, _slots = _slots, _tags = _tags };
+    /// <summary>Returns this node if it belongs to the generation, and otherwise a copy that does (copy-on-write).</summary>
+    public IndexLeaf ToWritable(long generation) =>
+        Generation == generation ? this : new(generation) { Count = Count, _slots = _slots, _tags = _tags };
 
     /// <summary>Returns the slot of <paramref name="key"/>, or -1. Unlike <see cref="Search"/>, it rarely reads another key.</summary>
     public int IndexOf(ReadOnlySpan<byte> key)
@@ -189,7 +191,9 @@ internal sealed class IndexBranch(long generation) : IndexNode(generation)
 
     public Span<IndexChild> Children => _children.AsSpan(0, Count);
 
-    public IndexBranch Copy(long generation) => new(generation) { Count = Count, _children = Children.ToArray() };
+    /// <summary>Returns this node if it belongs to the generation, and otherwise a copy that does (copy-on-write).</summary>
+    public IndexBranch ToWritable(long generation) =>
+        Generation == generation ? this : new(generation) { Count = Count, _children = Children.ToArray() };
 
     public int Search(ReadOnlySpan<byte> key)
     {

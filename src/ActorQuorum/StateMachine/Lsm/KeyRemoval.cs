@@ -34,13 +34,12 @@ internal static class KeyRemoval
     {
         if (node is IndexLeaf leaf)
         {
-            var writable = leaf.Generation == generation ? leaf : leaf.Copy(generation);
+            var writable = leaf.ToWritable(generation);
             writable.RemoveAt(writable.Search(key));
             return writable;
         }
 
-        var branch = (IndexBranch)node;
-        var writableBranch = branch.Generation == generation ? branch : branch.Copy(generation);
+        var writableBranch = ((IndexBranch)node).ToWritable(generation);
         var at = writableBranch.Search(key);
         ref var child = ref writableBranch.Children[at];
         child.Node = Remove(child.Node, key, generation);
@@ -70,14 +69,13 @@ internal static class KeyRemoval
 
         if (left.Node is IndexLeaf leaf)
         {
-            var writable = leaf.Generation == generation ? leaf : leaf.Copy(generation);
+            var writable = leaf.ToWritable(generation);
             writable.Append((IndexLeaf)right.Node);
             left.Node = writable;
         }
         else
         {
-            var inner = (IndexBranch)left.Node;
-            var writable = inner.Generation == generation ? inner : inner.Copy(generation);
+            var writable = ((IndexBranch)left.Node).ToWritable(generation);
             writable.Append((IndexBranch)right.Node, right.LowKey);
             left.Node = writable;
         }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core;
+using ActorQuorum.Platform;
 using KeysByLease = System.Collections.Immutable.ImmutableSortedDictionary<long, System.Collections.Immutable.ImmutableSortedSet<byte[]>>;
 
 namespace ActorQuorum.StateMachine.Lsm;
@@ -25,7 +26,7 @@ internal sealed class LeaseTable
     /// <summary>The maximum time to live, as in etcd.</summary>
     public const long MaxTtlSeconds = 9_000_000_000;
 
-    private static readonly ImmutableSortedSet<byte[]> s_noKeys = ImmutableSortedSet.Create<byte[]>(KeyOrder.Instance);
+    private static readonly ImmutableSortedSet<byte[]> s_noKeys = ImmutableSortedSet.Create<byte[]>(ByteOrder.Instance);
     private readonly ImmutableSortedDictionary<long, Lease> _leases;
 
     /// <summary>
@@ -48,7 +49,7 @@ internal sealed class LeaseTable
     /// <summary>Creates a table from a snapshot.</summary>
     public static LeaseTable Restored(IEnumerable<Lease> leases, Dictionary<long, List<byte[]>> recentKeys) => new(
         leases.ToImmutableSortedDictionary(lease => lease.Id, lease => lease),
-        recentKeys.ToImmutableSortedDictionary(lease => lease.Key, lease => lease.Value.ToImmutableSortedSet(KeyOrder.Instance)));
+        recentKeys.ToImmutableSortedDictionary(lease => lease.Key, lease => lease.Value.ToImmutableSortedSet<byte[]>(ByteOrder.Instance)));
 
     /// <summary>Lists the recent keys of a lease, from a key on.</summary>
     public IEnumerable<byte[]> ListRecent(long id, byte[] from)
@@ -99,12 +100,5 @@ internal sealed class LeaseTable
         return new(
             _leases.SetItem(id, lease with { KeyCount = lease.KeyCount + (isAdded ? 1 : -1) }),
             _recent.SetItem(id, isAdded ? keys.Add(key) : keys.Remove(key)));
-    }
-
-    private sealed class KeyOrder : IComparer<byte[]>
-    {
-        public static readonly KeyOrder Instance = new();
-
-        public int Compare(byte[]? x, byte[]? y) => x.AsSpan().SequenceCompareTo(y);
     }
 }

@@ -81,7 +81,7 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
         byte[] previous = [];
         foreach (var deleted in keys)
         {
-            if (isLease && span.Count == 0) span = new(range with { From = Shorten(deleted.Key) });
+            if (isLease && span.Count == 0) span = new(range with { From = SSTableMetadata.ToBound(deleted.Key) });
 
             // Start a new span once this one has enough keys. The boundary between two spans is as long as the common prefix of the keys on
             // either side, so a longer prefix requires proportionally more keys. That keeps the size of the span list independent of the
@@ -104,9 +104,9 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
         }
 
         if (span.Count == 0) return;
-        var end = previous.Length > SSTableMetadata.MaxBoundBytes ? KeyRange.AfterPrefix(Shorten(previous)) : KeyRange.After(previous);
+        var end = previous.Length > SSTableMetadata.MaxBoundBytes
+            ? KeyRange.AfterPrefix(SSTableMetadata.ToBound(previous))
+            : KeyRange.After(previous);
         Spans.Add(isLease ? span with { Keys = span.Keys with { To = end } } : span);
     }
-
-    private static byte[] Shorten(byte[] key) => key[..Math.Min(key.Length, SSTableMetadata.MaxBoundBytes)];
 }

@@ -96,7 +96,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
 
     private IndexLeaf WriteLeaf(IndexLeaf leaf, bool isRightmost)
     {
-        var writable = leaf.Generation == generation ? leaf : leaf.Copy(generation);
+        var writable = leaf.ToWritable(generation);
         var isAtEnd = SeriesKey is not null && writable.Slots is [.., var last] && _key.SequenceCompareTo(last.Key) > 0;
         var at = isAtEnd ? ~writable.Count : writable.Search(_key);
         if (at >= 0)
@@ -136,7 +136,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
 
     private IndexBranch WriteBranch(IndexBranch branch, bool isRightmost)
     {
-        var writable = branch.Generation == generation ? branch : branch.Copy(generation);
+        var writable = branch.ToWritable(generation);
         var at = writable.Search(_key);
         ref var child = ref writable.Children[at];
         child.Node = Write(child.Node, isRightmost && at == writable.Count - 1);

@@ -133,6 +133,11 @@ internal sealed class KeyVersion : StoredValue
         Replaced = ReplacedVersionInfo.Of(below);
     }
 
+    /// <summary>Returns a copy with the given lease and without a predecessor. A value on disk is not read.</summary>
+    public KeyVersion CopyWithLease(long lease) => Reference is { } reference
+        ? Restored(Key, ModRevision, CreateRevision, Version, reference, lease)
+        : Restored(Key, ModRevision, CreateRevision, Version, Value, lease);
+
     /// <summary>Returns a copy that is linked to its predecessor from an older layer.</summary>
     public KeyVersion WithOlder(KeyVersion older) => new(this, ModRevision, Version, Lease, older);
 

@@ -21,15 +21,13 @@ internal readonly record struct RevisionGap(long Before, long After)
 /// The immutable list of revision ranges that the store has skipped after restores, oldest first. Watches and compactions consult it,
 /// because a revision in a gap may refer to history that was lost.
 /// </summary>
-internal sealed class RevisionGaps
+internal sealed class RevisionGaps(ImmutableArray<RevisionGap> all)
 {
     public const int MaxCount = 64;
 
-    private RevisionGaps(ImmutableArray<RevisionGap> all) => All = all;
-
     public static RevisionGaps None { get; } = new([]);
 
-    public ImmutableArray<RevisionGap> All { get; }
+    public ImmutableArray<RevisionGap> All => all;
 
     /// <summary>Reads the gaps of a state with the given revision and compacted revision.</summary>
     public static RevisionGaps ReadFrom(ISnapshotSource source, long revision, long compacted)
@@ -52,11 +50,7 @@ internal sealed class RevisionGaps
     public void WriteTo(ISnapshotSink sink)
     {
         sink.WriteNumber(All.Length);
-        foreach (var gap in All)
-        {
-            sink.WriteNumber(gap.Before);
-            sink.WriteNumber(gap.After);
-        }
+        foreach (var gap in All) sink.WriteNumbers(gap.Before, gap.After);
     }
 
     /// <summary>Adds the newest gap. At the limit, the oldest gap is removed.</summary>

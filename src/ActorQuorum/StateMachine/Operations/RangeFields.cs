@@ -85,12 +85,8 @@ internal struct RangeFields : IWireFields
             : null;
     }
 
-    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message) =>
-        _interval.TryReadField(ref reader, message) || TryReadOption(ref reader) || TryReadBound(ref reader)
-        || TryReadLockFilter(ref reader, message);
-
     // Each case below is a protobuf tag: the field number shifted left by three bits, combined with the wire type.
-    private bool TryReadOption(ref WireReader reader)
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
         switch (reader.Tag)
         {
@@ -115,15 +111,6 @@ internal struct RangeFields : IWireFields
             case 9 << 3 | (uint)WireType.Varint:
                 CountOnly = reader.Bool();
                 return true;
-            default:
-                return false;
-        }
-    }
-
-    private bool TryReadBound(ref WireReader reader)
-    {
-        switch (reader.Tag)
-        {
             case 10 << 3 | (uint)WireType.Varint:
                 MinModRevision = reader.Number();
                 return true;
@@ -136,16 +123,14 @@ internal struct RangeFields : IWireFields
             case 13 << 3 | (uint)WireType.Varint:
                 MaxCreateRevision = reader.Number();
                 return true;
+            case 1001 << 3 | (uint)WireType.Length:
+                LockName = reader.Bytes(message);
+                return true;
+            case 1002 << 3 | (uint)WireType.Varint:
+                OmitsReaders = reader.Bool();
+                return true;
             default:
-                return false;
+                return _interval.TryReadField(ref reader, message);
         }
-    }
-
-    private bool TryReadLockFilter(ref WireReader reader, ReadOnlyMemory<byte> message)
-    {
-        if (reader.Tag == (1001 << 3 | (uint)WireType.Length)) LockName = reader.Bytes(message);
-        else if (reader.Tag == (1002 << 3 | (uint)WireType.Varint)) OmitsReaders = reader.Bool();
-        else return false;
-        return true;
     }
 }

@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using static ActorQuorum.StateMachine.Operations.GrpcCode;
 
 namespace ActorQuorum.StateMachine.Operations;
 
@@ -11,16 +12,6 @@ namespace ActorQuorum.StateMachine.Operations;
 internal sealed record Rejection(int Code, string Error)
 {
     public const int MaxResponseBytes = 512 << 20;
-
-    private const int InvalidArgument = 3;
-    private const int NotFound = 5;
-    private const int ResourceExhausted = 8;
-    private const int FailedPrecondition = 9;
-    private const int OutOfRange = 11;
-    private const int NotImplemented = 12;
-    private const int Internal = 13;
-    private const int Unavailable = 14;
-    private const int DataLoss = 15;
 
     public static Rejection NoKey { get; } = new(InvalidArgument, "etcdserver: key is not provided");
 

@@ -11,7 +11,7 @@ namespace ActorQuorum.StateMachine.Operations;
 /// they reach the log (<see cref="IsExcessive"/>). Estimates can differ between nodes, so they must never change the result of a committed
 /// command.
 /// </summary>
-internal ref struct RequestCost
+internal ref struct RequestCost(IKeyReader index, long currentRevision, long maxKeys, long maxBytes)
 {
     // A write within these limits takes a few milliseconds.
     private const int MaxCheapWriteBytes = 4 << 20;
@@ -25,18 +25,13 @@ internal ref struct RequestCost
     private const int AllowedKeys = 1_000_000;
     private const long AllowedBytes = 1L << 30;
 
-    private readonly IKeyReader _index;
-    private readonly long _revision;
-    private long _keysLeft;
-    private long _bytesLeft;
+    private long _keysLeft = maxKeys;
+    private long _bytesLeft = maxBytes;
     private long _maxSkippedVersions;
     private long _putBytes;
     private long _largestPutBytes;
     private int _puts;
     private int _ranges;
-
-    private RequestCost(IKeyReader index, long revision, long maxKeys, long maxBytes) =>
-        (_index, _revision, _keysLeft, _bytesLeft) = (index, revision, maxKeys, maxBytes);
 
     /// <summary>
     /// True for the thorough estimate of <see cref="IsExcessive"/>, which scans old revisions and may read the disk. False for the quick
@@ -137,9 +132,9 @@ internal ref struct RequestCost
     {
         var readsValues = !range.CountOnly && (!range.KeysOnly || range.SortTarget == SortTarget.Value);
 
-        // In a transaction that writes (_revision is Newest), a sorted, filtered or historical range with a limit buffers up to twice that
-        // many keys. Every member does so, even if it builds no response, so the keys must fit into memory.
-        if (ScansHistory && _revision == IKeyReader.Newest && (!range.IsInKeyOrder || range.Revision > 0)
+        // In a transaction that writes (currentRevision is Newest), a sorted, filtered or historical range with a limit buffers up to
+        // twice that many keys. Every member does so, even if it builds no response, so the keys must fit into memory.
+        if (ScansHistory && currentRevision == IKeyReader.Newest && (!range.IsInKeyOrder || range.Revision > 0)
             && range.Limit > 0 && !FitsIntoMemory(range))
             return false;
 
@@ -148,7 +143,7 @@ internal ref struct RequestCost
         if (readsValues) _bytesLeft -= range.Interval.IsSingle ? _largestPutBytes : _putBytes;
 
         // A read of an old revision also visits deleted keys and newer versions, and cannot stop early.
-        if (range.Revision > 0 && range.Revision < _revision)
+        if (range.Revision > 0 && range.Revision < currentRevision)
             return ScansHistory && TryAdd(range.Interval, limit: 0, readsValues, range.Revision);
         if (range.CountOnly && range.IsInKeyOrder) return true;
         return TryAdd(range.Interval, range.IsInKeyOrder ? range.Limit : 0, readsValues);
@@ -161,13 +156,13 @@ internal ref struct RequestCost
         // The quick estimate charges a single key without looking it up, because the lookup would cost as much as the operation itself.
         if (interval.IsSingle && !readsValues && !ScansHistory) return TryCharge(keys: 1, interval.Start.Length);
         if (!interval.IsSingle && revision == IKeyReader.Newest && AssumesWholeStore)
-            return TryCharge(_index.Live, _index.Sizes.TotalBytes + _index.Sizes.DiskBytes);
+            return TryCharge(index.Live, index.Sizes.TotalBytes + index.Sizes.DiskBytes);
 
         try
         {
             // Counting is cheaper than scanning, so the quick estimate first checks whether the count alone exceeds the limit.
             var isCounted = !ScansHistory && !interval.IsSingle && (limit <= 0 || limit > _keysLeft);
-            var count = isCounted ? _index.Count(interval) : (int?)null;
+            var count = isCounted ? index.Count(interval) : (int?)null;
             if (count > _keysLeft) return false;
             return count == 0 ? _bytesLeft >= 0 : TryScan(interval, count, limit, readsValues, revision);
         }
@@ -181,9 +176,9 @@ internal ref struct RequestCost
     private readonly bool FitsIntoMemory(in RangeFields range)
     {
         var (count, sizeBytes) = (0L, 0L);
-        using var scan = _index.Scan(range.Interval, range.Revision > 0 ? range.Revision : IKeyReader.Newest);
+        using var scan = index.Scan(range.Interval, range.Revision > 0 ? range.Revision : IKeyReader.Newest);
         for (; count / 2 < range.Limit && scan.MoveNext(); count++)
-            sizeBytes += _index.MeasureLoaded(scan.Current.Newest);
+            sizeBytes += index.MeasureLoaded(scan.Current.Newest);
         return count <= range.Limit || sizeBytes <= MaxLoadedBytes;
     }
 
@@ -196,7 +191,7 @@ internal ref struct RequestCost
 
     private bool TryScan(KeyInterval interval, int? count, long limit, bool readsValues, long revision)
     {
-        using var scan = count is { } known ? _index.ScanCounted(interval, known) : _index.Scan(interval, revision);
+        using var scan = count is { } known ? index.ScanCounted(interval, known) : index.Scan(interval, revision);
         for (var visited = 0L; (limit <= 0 || visited < limit) && scan.MoveNext(); visited++)
             if (!TryCharge(keys: 1, scan.Current.Key.Length + (readsValues ? scan.Current.Newest.ValueLength : 0))) return false;
 

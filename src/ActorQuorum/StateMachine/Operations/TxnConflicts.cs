@@ -11,22 +11,15 @@ namespace ActorQuorum.StateMachine.Operations;
 /// they cover. A put conflicts if its key is already marked. The marks are counted in a Fenwick tree, where marking a range and reading a
 /// position both take logarithmic time.
 /// </remarks>
-internal sealed class TxnConflicts
+internal sealed class TxnConflicts(ReadOnlyMemory<byte> request, int puts)
 {
     /// <summary>The memory needed for each put: a <see cref="Slice"/> and a counter.</summary>
     public const int BytesPerPut = 3 * sizeof(int);
 
-    private readonly ReadOnlyMemory<byte> _request;
-    private readonly Slice[] _keys;
+    private readonly Slice[] _keys = new Slice[puts];
     private int[] _marks = [];
     private int _keyCount;
     private bool _hasDeletes;
-
-    private TxnConflicts(ReadOnlyMemory<byte> request, int puts)
-    {
-        _request = request;
-        _keys = new Slice[puts];
-    }
 
     /// <summary>Whether the txn has a conflict.</summary>
     /// <param name="txn">A txn that has passed all other checks.</param>
@@ -50,7 +43,7 @@ internal sealed class TxnConflicts
             {
                 case TxnOperationKind.Put:
                     PutFields.Read(operation.Request, out var put);
-                    _request.Span.Overlaps(put.Key.Span, out var offset);
+                    request.Span.Overlaps(put.Key.Span, out var offset);
                     _keys[_keyCount++] = new(offset, put.Key.Length);
                     break;
                 case TxnOperationKind.DeleteRange:
@@ -183,7 +176,7 @@ internal sealed class TxnConflicts
 
     private int Compare(Slice left, Slice right) => GetKey(left).SequenceCompareTo(GetKey(right));
 
-    private ReadOnlySpan<byte> GetKey(Slice key) => _request.Span.Slice(key.Start, key.Length);
+    private ReadOnlySpan<byte> GetKey(Slice key) => request.Span.Slice(key.Start, key.Length);
 
     /// <summary>A part of the request, or of the sorted keys.</summary>
     private readonly record struct Slice(int Start, int Length);

@@ -8,7 +8,7 @@ namespace ActorQuorum.StateMachine.Operations;
 /// little memory it has. No object tree is therefore built: one pass computes the <see cref="TxnShape"/>, and all other code reads the
 /// parts from the encoded bytes.
 /// </summary>
-internal readonly struct TxnFields
+internal readonly struct TxnFields(TxnBody body, TxnShape shape)
 {
     /// <summary>
     /// The maximum number of comparisons, and of operations in each branch. A nested txn gets only the part of the limit that its
@@ -19,43 +19,35 @@ internal readonly struct TxnFields
     /// <summary>The operation limit for a "wide" request, which is one that begins with <see cref="WidePrefix"/>.</summary>
     public const int WideLimit = 1_000_000;
 
-    private readonly TxnShape _shape;
-
-    private TxnFields(ReadOnlyMemory<byte> message, TxnShape shape)
-    {
-        Body = new(message);
-        _shape = shape;
-    }
-
     /// <summary>
     /// The prefix that a server adds to a request which it has accepted above the usual limit. It is unambiguous, because no protobuf
     /// message begins with a zero byte.
     /// </summary>
     public static ReadOnlySpan<byte> WidePrefix => "\0wide"u8;
 
-    public TxnBody Body { get; }
+    public TxnBody Body => body;
 
-    public bool IsWide => _shape.Width > OperationLimit;
+    public bool IsWide => shape.Width > OperationLimit;
 
     /// <summary>Whether both branches only read. A read-only txn needs no log entry.</summary>
-    public bool IsReadOnly => _shape.MaxWrites == 0;
+    public bool IsReadOnly => shape.MaxWrites == 0;
 
     /// <summary>
     /// Whether the txn may read this node's possibly stale state. That requires every operation to be a serializable range. A txn that
     /// contains only comparisons is always linearizable, because comparisons have no serializable flag.
     /// </summary>
-    public bool IsSerializable => !_shape.NeedsQuorum;
+    public bool IsSerializable => !shape.NeedsQuorum;
 
     /// <summary>Whether the txn is cheap regardless of the stored data, like a compare-and-swap.</summary>
-    public bool IsAlwaysCheap => !IsWide && !_shape.HasVariableCost;
+    public bool IsAlwaysCheap => !IsWide && !shape.HasVariableCost;
 
     /// <inheritdoc cref="TxnShape.MaxPuts"/>
-    public int MaxPuts => _shape.MaxPuts;
+    public int MaxPuts => shape.MaxPuts;
 
     /// <summary>The memory that <see cref="HasConflict"/> allocates. It is less than twice the size of the request.</summary>
-    public long ConflictCheckBytes => CanConflict ? (long)_shape.Puts * TxnConflicts.BytesPerPut : 0;
+    public long ConflictCheckBytes => CanConflict ? (long)shape.Puts * TxnConflicts.BytesPerPut : 0;
 
-    private bool CanConflict => _shape.Puts > 0 && _shape.MaxWrites > 1;
+    private bool CanConflict => shape.Puts > 0 && shape.MaxWrites > 1;
 
     /// <summary>Reads the request of a command or query, and makes all checks.</summary>
     public static Rejection? Read(ReadOnlyMemory<byte> request, out TxnFields fields) =>
@@ -73,12 +65,12 @@ internal readonly struct TxnFields
         if (!TxnShape.TryRead(message, depthLeft: OperationLimit, limit, out var shape)) return Rejection.MalformedMessage;
         if (shape.HasInvalidPart || shape.Width > limit || shape.Nesting > OperationLimit)
             return FindRejection(new TxnBody(message), limit, OperationLimit) ?? throw new UnreachableException("The txn is valid.");
-        fields = new(message, shape);
+        fields = new(new TxnBody(message), shape);
         return null;
     }
 
     /// <summary>Whether the txn can write a key twice.</summary>
-    public bool HasConflict() => CanConflict && TxnConflicts.Exist(Body, _shape.Puts);
+    public bool HasConflict() => CanConflict && TxnConflicts.Exist(Body, shape.Puts);
 
     // Check in the same order as etcd, so that a request with several problems gets the same error.
     private static Rejection? FindRejection(TxnBody txn, int limit, int nestedLeft)

@@ -1,4 +1,5 @@
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
@@ -102,7 +103,7 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
     /// <summary>Undoes the writes and applies only each key's final value, because a key can have just one version per revision.</summary>
     private bool CoalesceWrites(IReadOnlyCollection<Bytes> writtenKeys, IKeyReader before)
     {
-        var outcome = writtenKeys.Order(ByteOrder.Instance)
+        var outcome = writtenKeys.OrderBy(key => key.Memory, ByteOrder.Instance)
             .Select(key => (key, index.FindLive(key.Span))).ToList();
         index.Revert(before);
         var hasChanged = false;
@@ -115,12 +116,5 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
         }
 
         return hasChanged;
-    }
-
-    private sealed class ByteOrder : IComparer<Bytes>
-    {
-        public static readonly ByteOrder Instance = new();
-
-        public int Compare(Bytes x, Bytes y) => x.Span.SequenceCompareTo(y.Span);
     }
 }

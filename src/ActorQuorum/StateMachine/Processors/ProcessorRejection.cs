@@ -11,12 +11,11 @@ namespace ActorQuorum.StateMachine.Processors;
 internal static class ProcessorRejection
 {
     private const int FailedCode = ProcessorNames.FailedCode;
-    private const int InvalidArgument = 3;
     private const int MaxMessageLength = 1000;
     private const int MaxListedMembers = 7;
 
     public static Rejection BadName { get; } = new(
-        InvalidArgument,
+        GrpcCode.InvalidArgument,
         $"actorquorum: a processor's name must have 1 to {ProcessorNames.MaxLength} letters (a-z, A-Z), digits, '.', '_' and '-'");
 
     /// <summary>The leader does not have the processor, so it does not append the command.</summary>

@@ -62,11 +62,7 @@ internal sealed class IndexImport(
     public SSTableManifest Complete()
     {
         EnsureFreeSpace?.Invoke(_writer.FileBytes);
-        _writer.EndFileAtOnce(next: null);
-
-        // An index in SSTables must have at least one file, so write an empty one if there were no keys.
-        if (earlier is null) _writer.RequireFile();
-        _writer.EndFileAtOnce(next: null);
+        _writer.Complete(requiresFile: earlier is null);
         values.Complete();
         var runs = earlier?.Runs ?? LayerStack.Empty;
         if (_writer.Files.Count > 0) runs = runs.WithNewest(new SortedRun(_writer.Files));

@@ -45,8 +45,7 @@ internal sealed class KeyValueCapture(
             if (_leases.MoveNext())
             {
                 sink.WriteId(_leases.Current.Id);
-                sink.WriteNumber(_leases.Current.TtlSeconds);
-                sink.WriteNumber(_leases.Current.RemainingMilliseconds);
+                sink.WriteNumbers(_leases.Current.TtlSeconds, _leases.Current.RemainingMilliseconds);
             }
             else if (_deduplicationSteps is null)
             {
@@ -139,9 +138,7 @@ internal sealed class KeyCapture(StateHeader header, IEnumerable<KeyVersion> ver
             _hasKey = true;
         }
 
-        sink.WriteNumber(version.ModRevision);
-        sink.WriteNumber(version.CreateRevision);
-        sink.WriteNumber(version.Version);
+        sink.WriteNumbers(version.ModRevision, version.CreateRevision, version.Version);
         sink.WriteId(version.Lease);
         sink.WriteNumber(version.ValueLength);
         sink.WriteValue(version);

@@ -104,9 +104,7 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
         if (Journals != default && Level >= FeatureLevel.Appends)
         {
             sink.Write([FormatWithJournals]);
-            sink.WriteNumber(Journals.Compacted);
-            sink.WriteNumber(Journals.LastChange);
-            sink.WriteNumber(Journals.LastDelete);
+            sink.WriteNumbers(Journals.Compacted, Journals.LastChange, Journals.LastDelete);
         }
 
         if (HasManifest) sink.Write([FormatWithLayers]);
@@ -118,9 +116,7 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
 
         sink.Write([Format]);
         if (Format > FormatWithoutLevel) sink.WriteNumber(Level);
-        sink.WriteNumber(Revision);
-        sink.WriteNumber(Compacted - CompactedRevision.None);
-        sink.WriteNumber(LiveKeyCount);
+        sink.WriteNumbers(Revision, Compacted - CompactedRevision.None, LiveKeyCount);
         if (Format >= FormatWithGaps) Gaps.WriteTo(sink);
     }
 }

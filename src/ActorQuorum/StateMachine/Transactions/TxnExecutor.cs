@@ -9,43 +9,30 @@ namespace ActorQuorum.StateMachine.Transactions;
 /// Executes the operations of an etcd transaction along the branches that <see cref="TxnPath"/> has chosen, and collects their responses.
 /// All writes share one new revision, and a range sees the txn's earlier writes.
 /// </summary>
-internal sealed class TxnExecutor : IDisposable
+/// <remarks>For a txn that writes, <paramref name="index"/> must also implement <see cref="IKeyIndex"/>.</remarks>
+internal sealed class TxnExecutor(IKeyReader index, long revision, long responseLimitBytes, MemoryBudget? memory) : IDisposable
 {
-    private readonly IKeyIndex? _editor;
-    private readonly long _revision;
-    private readonly MemoryBudget? _memory;
+    private readonly IKeyIndex? _editor = index as IKeyIndex;
     private TxnResponseBuilder? _responseBuilder;
-    private long _bytesLeft;
-
-    /// <summary>For a txn that writes, <paramref name="index"/> must also implement <see cref="IKeyIndex"/>.</summary>
-    public TxnExecutor(IKeyReader index, long revision, long responseLimitBytes, MemoryBudget? memory)
-    {
-        _memory = memory;
-        Index = index;
-        _editor = index as IKeyIndex;
-        _revision = revision;
-        _bytesLeft = responseLimitBytes;
-    }
+    private long _bytesLeft = responseLimitBytes;
 
     public Rejection? Rejection { get; private set; }
 
     public bool HasChanged { get; private set; }
 
-    private IKeyReader Index { get; }
-
     private IKeyIndex Editor => _editor ?? throw new InvalidOperationException("A read-only txn cannot write.");
 
     private MemoryBudget? PartMemory => _responseBuilder?.PartMemory;
 
-    private long NewRevision => _revision + 1;
+    private long NewRevision => revision + 1;
 
-    private long CurrentRevision => HasChanged ? NewRevision : _revision;
+    private long CurrentRevision => HasChanged ? NewRevision : revision;
 
     /// <summary>Executes <paramref name="txn"/>. Returns null if an operation fails. The caller must then undo the writes.</summary>
     public TxnResponseBuilder? Execute(TxnFields txn, TxnPath path)
     {
         var isSuccess = path.Next();
-        _responseBuilder = new(isSuccess, path.Operations, _revision, _memory);
+        _responseBuilder = new(isSuccess, path.Operations, revision, memory);
         return TryExecute(txn.Body.Branch(isSuccess), path, _responseBuilder) ? _responseBuilder : null;
     }
 
@@ -106,7 +93,7 @@ internal sealed class TxnExecutor : IDisposable
     {
         // Once the txn has written, a read at the txn's starting revision is a historical read.
         var readRevision = range.Revision <= 0 || range.Revision == CurrentRevision ? IKeyReader.Newest : range.Revision;
-        var payload = RangeResponseBuilder.Encode(Index, range, readRevision, _bytesLeft, PartMemory, isQuery: _editor is null);
+        var payload = RangeResponseBuilder.Encode(index, range, readRevision, _bytesLeft, PartMemory, isQuery: _editor is null);
         Rejection = payload is null ? Rejection.ResponseTooLarge : null;
         return payload;
     }

@@ -10,10 +10,9 @@ namespace ActorQuorum.StateMachine.Transactions;
 /// to execute. As in etcd, all branches are chosen before the first write, so the comparisons of a nested txn see the store as it was
 /// before the outermost txn.
 /// </summary>
-internal sealed class TxnPath
+internal sealed class TxnPath(RevisionGaps gaps)
 {
     private readonly Queue<bool> _branches = new();
-    private readonly RevisionGaps _gaps;
     private Rejection? _putRejection;
     private Rejection? _rangeRejection;
     private long _oldestRead = long.MaxValue;
@@ -24,8 +23,6 @@ internal sealed class TxnPath
     private long _oldestJournalRead = long.MaxValue;
     private bool _hasWrites;
     private bool _canFailMidway;
-
-    private TxnPath(RevisionGaps gaps) => _gaps = gaps;
 
     /// <summary>The number of operations in the chosen branches. A nested txn counts as one, besides its own operations.</summary>
     public int Operations { get; private set; }
@@ -103,7 +100,7 @@ internal sealed class TxnPath
         return range.Revision > revision ? Rejection.FutureRevision
 
             // As in etcd, a negative revision is not treated as "newest" in this check, unlike in a standalone range.
-            : range.Revision < compacted.For(range.Interval) || _gaps.Contains(range.Revision) ? Rejection.Compacted
+            : range.Revision < compacted.For(range.Interval) || gaps.Contains(range.Revision) ? Rejection.Compacted
             : null;
     }
 

@@ -27,19 +27,16 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     // Clients can activate alarms for arbitrary member ids, so the set needs a limit.
     private const int MaxAlarms = 1000;
 
-    private const int ResourceExhausted = 8;
-    private const int DataLoss = 15;
-
     /// <summary>
     /// Raised when the members' states differ and the corrupt member cannot be identified. An alarm raised for a specific member does
     /// not restrict requests, because that member repairs itself.
     /// </summary>
     private static readonly ActiveAlarm s_unattributedCorruption = new(AlarmType.Corrupt, 0);
 
-    private static readonly Rejection s_noSpace = new(ResourceExhausted, "etcdserver: mvcc: database space exceeded");
-    private static readonly Rejection s_corrupt = new(DataLoss, "etcdserver: corrupt cluster");
+    private static readonly Rejection s_noSpace = new(GrpcCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded");
+    private static readonly Rejection s_corrupt = new(GrpcCode.DataLoss, "etcdserver: corrupt cluster");
     private static readonly Rejection s_tooMany =
-        new(ResourceExhausted, $"actorquorum: {MaxAlarms} alarms are active; deactivate some of them first");
+        new(GrpcCode.ResourceExhausted, $"actorquorum: {MaxAlarms} alarms are active; deactivate some of them first");
 
     public static AlarmSet None { get; } = new([], []);
 
@@ -53,7 +50,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     {
         try
         {
-            var stored = StoredAlarms.Parser.ParseFrom(source.ReadBytes(source.ReadNumber(), "the list of alarms"));
+            var stored = StoredAlarms.Parser.ParseFrom(source.ReadSized("the list of alarms"));
             return new([.. stored.Activated.Select(Restore)], [.. stored.Raised.Select(Restore)]);
         }
         catch (InvalidProtocolBufferException)
@@ -62,12 +59,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         }
     }
 
-    public void WriteTo(ISnapshotSink sink)
-    {
-        var bytes = Encode();
-        sink.WriteNumber(bytes.Length);
-        sink.Write(bytes);
-    }
+    public void WriteTo(ISnapshotSink sink) => sink.WriteSized(Encode());
 
     /// <summary>Encodes the alarms deterministically: equal sets produce identical bytes.</summary>
     public byte[] Encode() => new StoredAlarms { Activated = { Activated.Select(Store) }, Raised = { Raised.Select(Store) } }.ToByteArray();

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Mvcc;
 
@@ -50,7 +51,7 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
     [
         .. values.Cast<KeyVersion>().GroupBy(version => new Bytes(version.Key))
             .Select(versions => versions.MaxBy(version => version.ModRevision)!)
-            .Order(Comparer<KeyVersion>.Create((left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key)))
+            .OrderBy(version => version.Key, ByteOrder.Instance)
             .Select(version => new LostKey(version, IsVisible(view, version, view.Revision))),
     ];
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Locks;
 using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 
@@ -15,8 +16,7 @@ internal sealed record SortedWaiters
     /// <summary>The memory for a waiter's version and its nodes in the three sets, excluding its key.</summary>
     private const int WaiterBytes = 280;
 
-    private static readonly Comparer<KeyVersion> s_keyOrder =
-        Comparer<KeyVersion>.Create(static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
+    private static readonly Comparer<KeyVersion> s_keyOrder = Comparer<KeyVersion>.Create(SortedMerge.ByKey);
 
     private static readonly Comparer<KeyVersion> s_arrivalOrder = Comparer<KeyVersion>.Create(static (left, right) =>
         left.CreateRevision == right.CreateRevision

@@ -17,7 +17,6 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     public const string PartSuffix = ".part";
 
     private const string Suffix = ".snap";
-    private const int Digits = 16;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _readers = [];
 
@@ -43,7 +42,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     public ulong ClusterId { get; } = clusterId;
 
     /// <summary>Returns the path of the snapshot that ends at the given index. Zero-padding makes the names sort by index.</summary>
-    public string GetPath(long index) => Path.Combine(Directory, index.ToString("D16", CultureInfo.InvariantCulture) + Suffix);
+    public string GetPath(long index) => Path.Combine(Directory, NumberedFileName.Format(index, Suffix));
 
     /// <summary>
     /// Loads the newest valid snapshot into a state machine, skipping corrupt snapshots and deleting partial files left by a crash. The
@@ -239,11 +238,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>Returns the index from a file name, or null if the file is not a snapshot.</summary>
-    public static long? ParseIndex(string name) =>
-        name.Length == Digits + Suffix.Length && name.EndsWith(Suffix, StringComparison.Ordinal)
-        && long.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out long index) && index > 0
-            ? index
-            : null;
+    public static long? ParseIndex(string name) => NumberedFileName.Parse(name, Suffix);
 
     /// <summary>
     /// Returns false if another process has locked a file. Otherwise the snapshot was renamed, or <paramref name="newer"/> is the snapshot

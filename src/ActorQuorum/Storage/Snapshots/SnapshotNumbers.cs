@@ -17,6 +17,11 @@ internal static class SnapshotNumbers
         sink.Write(bytes[..Varint.Write(bytes, 0, (ulong)number)]);
     }
 
+    public static void WriteNumbers(this ISnapshotSink sink, params ReadOnlySpan<long> numbers)
+    {
+        foreach (var number in numbers) sink.WriteNumber(number);
+    }
+
     public static long ReadNumber(this ISnapshotSource source)
     {
         Span<byte> bytes = stackalloc byte[MaxBytes];
@@ -46,6 +51,16 @@ internal static class SnapshotNumbers
         source.Read(bytes);
         return BinaryPrimitives.ReadInt64LittleEndian(bytes);
     }
+
+    /// <summary>Writes bytes, preceded by their length.</summary>
+    public static void WriteSized(this ISnapshotSink sink, ReadOnlySpan<byte> bytes)
+    {
+        sink.WriteNumber(bytes.Length);
+        sink.Write(bytes);
+    }
+
+    /// <summary>Reads what <see cref="WriteSized"/> has written.</summary>
+    public static byte[] ReadSized(this ISnapshotSource source, string what) => source.ReadBytes(source.ReadNumber(), what);
 
     /// <summary>Reads bytes into a new array. The length comes from the file, so it is validated before allocating.</summary>
     public static byte[] ReadBytes(this ISnapshotSource source, long length, string what)

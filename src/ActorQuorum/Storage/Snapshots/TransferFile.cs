@@ -83,10 +83,6 @@ internal sealed class TransferFile : IFile
         DeleteUpTo(long.MaxValue);
     }
 
-    public void Preallocate(int bytes) => throw new NotSupportedException();
-
-    public void Trim() => throw new NotSupportedException();
-
     /// <summary>Closes the files. The parts that were not read stay, so that the transfer can resume.</summary>
     public void Dispose()
     {

@@ -62,12 +62,8 @@ internal sealed class LogSegments(string directory)
         return segment.HasLogStart;
     }
 
-    private sealed class Segment(long number, Dictionary<int, long> lastIndexes)
+    private sealed record Segment(long Number, Dictionary<int, long> LastIndexes)
     {
-        public long Number { get; } = number;
-
-        public Dictionary<int, long> LastIndexes { get; } = lastIndexes;
-
         public bool HasLogStart { get; set; }
 
         public long SizeBytes { get; set; }

@@ -54,21 +54,20 @@ internal sealed class MemoryLog : ILogStore
     private void Drop(LogBase logBase)
     {
         int removedCount = logBase.IsReset ? _sizes.Count : (int)(logBase.Index - _base);
-        SubtractSizes(0, removedCount);
-        _sizes.RemoveRange(0, removedCount);
+        RemoveEntries(0, removedCount);
         _base = logBase.Index;
     }
 
     private void Truncate(long from)
     {
         int keptCount = (int)(from - 1 - _base);
-        SubtractSizes(keptCount, _sizes.Count - keptCount);
-        CollectionsMarshal.SetCount(_sizes, keptCount);
+        RemoveEntries(keptCount, _sizes.Count - keptCount);
     }
 
-    private void SubtractSizes(int from, int count)
+    private void RemoveEntries(int from, int count)
     {
         foreach (int size in CollectionsMarshal.AsSpan(_sizes).Slice(from, count))
             SizeBytes -= size;
+        _sizes.RemoveRange(from, count);
     }
 }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Wal;
@@ -20,19 +19,14 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
 
     private const int CrcOffset = 60;
     private const string Suffix = ".wal";
-    private const int Digits = 16;
 
     private static ReadOnlySpan<byte> Magic => "AQ-WAL\r\n"u8;
 
     /// <summary>Returns the file name of a segment. The number is zero-padded, so that names sort in segment order.</summary>
-    public static string GetFileName(long segment) => segment.ToString("D16", CultureInfo.InvariantCulture) + Suffix;
+    public static string GetFileName(long segment) => NumberedFileName.Format(segment, Suffix);
 
     /// <summary>Returns the segment number from a file name, or null if the file is not a segment.</summary>
-    public static long? ParseFileName(string name) =>
-        name.Length == Digits + Suffix.Length && name.EndsWith(Suffix, StringComparison.Ordinal)
-        && long.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out long number) && number > 0
-            ? number
-            : null;
+    public static long? ParseFileName(string name) => NumberedFileName.Parse(name, Suffix);
 
     /// <summary>Writes the header. Returns its CRC, which seeds the CRC of every record in the segment.</summary>
     public uint Write(Span<byte> into)

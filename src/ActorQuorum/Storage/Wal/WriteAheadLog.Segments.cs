@@ -23,13 +23,13 @@ internal sealed partial class WriteAheadLog
     }
 
     /// <summary>Whether a segment up to this number is still in the directory. Any thread can call this.</summary>
-    public bool HasSegmentUpTo(long segment) => _files.List(_directory).Any(name => SegmentHeader.ParseFileName(name) <= segment);
+    public bool HasSegmentUpTo(long segment) => files.List(directory).Any(name => SegmentHeader.ParseFileName(name) <= segment);
 
     private void BeginBatch()
     {
         // Start a new segment if this one is full, if a snapshot has replaced the whole log (so that the now obsolete segments can be
         // deleted soon), or if EndSegment has asked for it.
-        if (_file.Length >= _options.SegmentSizeBytes || _wasReset || _segment == _endedSegment)
+        if (_file.Length >= options.SegmentSizeBytes || _wasReset || _segment == _endedSegment)
         {
             Roll();
             AddBatchHeader();
@@ -57,7 +57,7 @@ internal sealed partial class WriteAheadLog
     /// <summary>Starts a new segment or writes the buffer if necessary. A batch can be split between any two records.</summary>
     private void RollOrWriteIfFull()
     {
-        if (_file.Length + _buffer.Count >= _options.SegmentSizeBytes)
+        if (_file.Length + _buffer.Count >= options.SegmentSizeBytes)
         {
             Roll();
             AddBatchHeader();
@@ -74,8 +74,8 @@ internal sealed partial class WriteAheadLog
         AppendBuffer();
         TrimAndFlush();
         long closedBytes = _file.Length;
-        var header = new SegmentHeader(_options.ClusterId, _options.Member, _options.Incarnation, _segment + 1, closedBytes);
-        IFile next = SegmentFile.Create(_files, _directory, header, out uint crc);
+        var header = new SegmentHeader(options.ClusterId, options.Member, options.Incarnation, _segment + 1, closedBytes);
+        IFile next = SegmentFile.Create(files, directory, header, out uint crc);
         _file.Dispose();
         _file = next;
         _segment++;

@@ -19,35 +19,34 @@ namespace ActorQuorum.Durability.Wal;
 /// <see cref="LogRecovery"/> reads the log at startup. This class is not thread-safe, except where a member says so
 /// (docs/internals/storage.md).
 /// </remarks>
-internal sealed partial class WriteAheadLog : ILogStore
+internal sealed partial class WriteAheadLog(
+    IFileSystem files, string directory, WriteAheadLogOptions options, LogRecovery recovery, IFile file) : ILogStore
 {
-    private readonly IFileSystem _files;
-    private readonly string _directory;
-    private readonly WriteAheadLogOptions _options;
-    private readonly RecordBuffer _buffer = new();
-    private readonly LogSegments _segments;
+    private readonly RecordBuffer _buffer = new() { HeaderCrc = recovery.HeaderCrc };
+    private readonly LogSegments _segments = recovery.Segments;
 
     /// <summary>The obsolete segments that could not be deleted yet.</summary>
     private readonly Queue<string> _undeleted = new();
-    private readonly LogReader _reader;
+    private readonly LogReader _reader = new(files, directory, recovery.Positions);
 
     /// <summary>The end of each group's log, including the batch that is being validated.</summary>
-    private readonly Dictionary<int, GroupLogState> _validatedTails;
+    private readonly Dictionary<int, GroupLogState> _validatedTails = recovery.Tails;
 
     /// <summary>The end of each group's log, up to the last encoded record.</summary>
-    private readonly Dictionary<int, GroupLogState> _encodedTails;
-    private IFile _file;
-    private long _segment;
-    private long _syncedBytes;
+    private readonly Dictionary<int, GroupLogState> _encodedTails =
+        recovery.Tails.ToDictionary(tail => tail.Key, tail => tail.Value.Clone());
+    private IFile _file = file;
+    private long _segment = recovery.Segment;
+    private long _syncedBytes = recovery.SyncedBytes;
     private long _preallocatedEnd;
 
     /// <summary>Whether the last record is a clean-stop record.</summary>
-    private bool _endsClean;
+    private bool _endsClean = recovery.HasCleanEnd;
 
     /// <summary>
     /// Whether a <see cref="SyncMark"/> (a record of how much of the segment has been flushed) has been written since the last batch.
     /// </summary>
-    private bool _hasFinalSyncMark;
+    private bool _hasFinalSyncMark = recovery.HasCleanEnd;
 
     /// <summary>Whether a snapshot has replaced a group's whole log since the current segment began.</summary>
     private bool _wasReset;
@@ -56,22 +55,6 @@ internal sealed partial class WriteAheadLog : ILogStore
 
     /// <summary>Set once the log's files were found to be deleted or changed externally.</summary>
     private FileLostException? _loss;
-
-    private WriteAheadLog(IFileSystem files, string directory, WriteAheadLogOptions options, LogRecovery recovery, IFile file)
-    {
-        _files = files;
-        _directory = directory;
-        _options = options;
-        _file = file;
-        _segment = recovery.Segment;
-        _syncedBytes = recovery.SyncedBytes;
-        _endsClean = _hasFinalSyncMark = recovery.HasCleanEnd;
-        _segments = recovery.Segments;
-        _reader = new(files, directory, recovery.Positions);
-        _validatedTails = recovery.Tails;
-        _encodedTails = _validatedTails.ToDictionary(tail => tail.Key, tail => tail.Value.Clone());
-        _buffer.HeaderCrc = recovery.HeaderCrc;
-    }
 
     public long SizeBytes => _segments.EarlierBytes + _file.Length;
 
@@ -169,7 +152,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     public string? DeleteSegments(IEnumerable<string> unneeded)
     {
         foreach (string path in unneeded) _undeleted.Enqueue(path);
-        SegmentFile.Delete(_files, _directory, _undeleted);
+        SegmentFile.Delete(files, directory, _undeleted);
         return _undeleted.FirstOrDefault();
     }
 
@@ -232,7 +215,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     private void CheckSegment()
     {
         if (_loss is null && _file.FindChange() is { } change)
-            _loss = new(Path.Combine(_directory, SegmentHeader.GetFileName(_segment)), change);
+            _loss = new(Path.Combine(directory, SegmentHeader.GetFileName(_segment)), change);
         if (_loss is not null) throw _loss;
     }
 
@@ -242,7 +225,7 @@ internal sealed partial class WriteAheadLog : ILogStore
         if (_failure is not null)
         {
             throw new IOException(
-                $"The log in {_directory} accepts no more writes after a failure ({_failure.Message}). Restart the node.", _failure);
+                $"The log in {directory} accepts no more writes after a failure ({_failure.Message}). Restart the node.", _failure);
         }
     }
 
@@ -267,9 +250,9 @@ internal sealed partial class WriteAheadLog : ILogStore
             : throw new InvalidOperationException($"The log rejects change {persist.Sequence} of group {persist.Group}: {error}.");
     }
 
-    private string? CheckSize(long sizeBytes) => sizeBytes <= _options.MaxRecordBytes
+    private string? CheckSize(long sizeBytes) => sizeBytes <= options.MaxRecordBytes
         ? null
-        : $"a record of {sizeBytes} bytes exceeds the limit of {_options.MaxRecordBytes}";
+        : $"a record of {sizeBytes} bytes exceeds the limit of {options.MaxRecordBytes}";
 
     /// <summary>
     /// Encodes the hard state, the snapshot position, the truncation and the entries, in that order. A crash after any of these records

@@ -1,6 +1,6 @@
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Lsm;

@@ -11,10 +11,8 @@ namespace ActorQuorum.StateMachine.Journal;
 /// <summary>Checks that a <see cref="JournalChange"/> is meant for this cluster, and applies its step.</summary>
 internal static class JournalChangeApplier
 {
-    private const int FailedPrecondition = 9;
-
     private static readonly Rejection s_noSpace = new(
-        FailedPrecondition,
+        GrpcCode.FailedPrecondition,
         "actorquorum: projections still need these events, and the store has no room for their copies; see `aq journal projections`, "
         + "let them catch up or remove them, and delete again");
 

@@ -16,8 +16,6 @@ namespace ActorQuorum.StateMachine.Journal;
 /// </summary>
 internal static class JournalCommands
 {
-    private const int DataLoss = 15;
-
     /// <summary>Returns the key layout of the journal that a request reads and writes, or null if the request is malformed.</summary>
     public static PersistenceKeys? ReadKeyLayout(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
@@ -69,7 +67,7 @@ internal static class JournalCommands
         }
         catch (InvalidDataException corruption)
         {
-            return new(new Rejection(DataLoss, $"actorquorum: {corruption.Message}"));
+            return new(new Rejection(GrpcCode.DataLoss, $"actorquorum: {corruption.Message}"));
         }
         catch (ValueUnavailableException)
         {

@@ -12,10 +12,9 @@ namespace ActorQuorum.StateMachine.Journal;
 /// </summary>
 internal static class OutdatedPluginGuard
 {
-    private const int FailedPrecondition = 9;
-
     public static Rejection Outdated { get; } = new(
-        FailedPrecondition, "actorquorum: the application's journal plugin is too old for this cluster; update its ActorQuorum packages");
+        GrpcCode.FailedPrecondition,
+        "actorquorum: the application's journal plugin is too old for this cluster; update its ActorQuorum packages");
 
     public static Rejection? CheckAppend(ReadOnlySpan<byte> request) =>
         AppendApplier.GetLevel(request) < FeatureLevel.IdRecords ? Outdated : null;

@@ -15,9 +15,7 @@ namespace ActorQuorum.StateMachine.Journal;
 /// </remarks>
 internal static class JournalRoutingGuard
 {
-    private const int FailedPrecondition = 9;
-
-    public static Rejection Misrouted { get; } = new(FailedPrecondition, JournalRouting.MisroutedError);
+    public static Rejection Misrouted { get; } = new(GrpcCode.FailedPrecondition, JournalRouting.MisroutedError);
 
     /// <summary>Returns null for a journal on one cluster.</summary>
     /// <exception cref="InvalidDataException">The value is corrupt.</exception>

@@ -180,8 +180,7 @@ internal sealed class MergeStep : IDisposable
         foreach (var rowBytes in writer.EndFile(next: null)) yield return rowBytes;
 
         // An index that has had SSTables must keep at least one, so write an empty file if no other remains.
-        if (!_hasOtherFiles) writer.RequireFile();
-        writer.EndFileAtOnce(next: null);
+        writer.Complete(requiresFile: !_hasOtherFiles);
         Complete(writer, rest: []);
     }
 

@@ -90,11 +90,9 @@ internal sealed class RangeRepair : IDisposable
     {
         var repaired = LayerStack.Empty;
         foreach (var layer in Inputs.Reverse()) repaired = repaired.WithNewest(Repair(layer, repaired));
-        _received.EndFileAtOnce(next: null);
 
         // An index that has had SSTables must keep at least one, so write an empty file if no other remains.
-        if (repaired.Files.IsEmpty) _received.RequireFile();
-        _received.EndFileAtOnce(next: null);
+        _received.Complete(requiresFile: repaired.Files.IsEmpty);
         _values.Complete();
         if (_received.Files.Count > 0) repaired = repaired.WithNewest(new SortedRun(_received.Files));
         return repaired.NetKeys == _index.Older.NetKeys ? repaired.All : null;

@@ -65,9 +65,7 @@ internal sealed class RowCache
     /// <summary>Each reader gets its own copy, because repairing a value changes the location in the version object.</summary>
     private static KeyVersion Copy(KeyVersion from)
     {
-        var copy = from.Reference is { } reference
-            ? KeyVersion.Restored(from.Key, from.ModRevision, from.CreateRevision, from.Version, reference, from.Lease)
-            : KeyVersion.Restored(from.Key, from.ModRevision, from.CreateRevision, from.Version, from.Value, from.Lease);
+        var copy = from.CopyWithLease(from.Lease);
         copy.ShadowsLive = from.ShadowsLive;
         return copy;
     }

@@ -71,6 +71,9 @@ internal sealed class SSTableMetadata
     /// </summary>
     public KeyRange GetRange() => new(LowKey, HighKey.Length >= FirstBoundBytes ? KeyRange.AfterPrefix(HighKey) : KeyRange.After(HighKey));
 
+    /// <summary>Cuts a key to at most <see cref="MaxBoundBytes"/>, for use as the bound of a range.</summary>
+    public static byte[] ToBound(byte[] key) => key[..Math.Min(key.Length, MaxBoundBytes)];
+
     /// <summary>Reads what <see cref="WriteTo"/> has written.</summary>
     public static SSTableMetadata Read(ISnapshotSource source, bool hasFormat)
     {
@@ -84,8 +87,8 @@ internal sealed class SSTableMetadata
             History = source.ReadSizes(),
             // ReadId reads any signed number, and this one can be negative.
             NetKeys = (int)source.ReadId(),
-            LowKey = source.ReadKey(),
-            HighKey = source.ReadKey(),
+            LowKey = source.ReadSized("a key"),
+            HighKey = source.ReadSized("a key"),
         };
         foreach (ref var root in file.Roots.AsSpan())
         {
@@ -107,8 +110,8 @@ internal sealed class SSTableMetadata
         sink.WriteSizes(Bytes);
         sink.WriteSizes(History);
         sink.WriteId(NetKeys);
-        sink.WriteKey(LowKey);
-        sink.WriteKey(HighKey);
+        sink.WriteSized(LowKey);
+        sink.WriteSized(HighKey);
         foreach (var root in Roots) sink.WriteNumbers(root.Offset, root.Length, root.Crc);
         foreach (var (number, use) in ValueFiles) sink.WriteNumbers(number, use.UsedBytes, use.End);
         sink.WriteNumber(0);
@@ -138,22 +141,9 @@ internal sealed class SSTableMetadata
 /// <summary>Snapshot encoding helpers that the descriptions of all LSM layers share.</summary>
 internal static class LayerFields
 {
-    public static void WriteNumbers(this ISnapshotSink sink, params ReadOnlySpan<long> numbers)
-    {
-        foreach (var number in numbers) sink.WriteNumber(number);
-    }
-
     public static void WriteSizes(this ISnapshotSink sink, StoredBytes sizes) => sink.WriteNumbers(sizes.Keys, sizes.Values);
 
     public static StoredBytes ReadSizes(this ISnapshotSource source) => new(source.ReadNumber(), source.ReadNumber());
-
-    public static void WriteKey(this ISnapshotSink sink, ReadOnlySpan<byte> key)
-    {
-        sink.WriteNumber(key.Length);
-        sink.Write(key);
-    }
-
-    public static byte[] ReadKey(this ISnapshotSource source) => source.ReadBytes(source.ReadNumber(), "a key");
 
     /// <summary>
     /// An unbounded range is written with an empty end, which is unambiguous because a range that ends at the empty key would contain
@@ -161,14 +151,14 @@ internal static class LayerFields
     /// </summary>
     public static void WriteRange(this ISnapshotSink sink, KeyRange range)
     {
-        sink.WriteKey(range.From);
-        sink.WriteKey(range.To);
+        sink.WriteSized(range.From);
+        sink.WriteSized(range.To);
     }
 
     public static KeyRange ReadRange(this ISnapshotSource source)
     {
-        var from = source.ReadKey();
-        var to = source.ReadKey();
+        var from = source.ReadSized("a key");
+        var to = source.ReadSized("a key");
         return new(from, to.Length == 0 ? null : to);
     }
 

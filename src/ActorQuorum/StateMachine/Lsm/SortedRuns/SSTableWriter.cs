@@ -72,7 +72,7 @@ internal sealed class SSTableWriter : IDisposable
     {
         var newest = versions[0].Version;
         Invariant.Check(_lastKey is null || newest.Key.AsSpan().SequenceCompareTo(_lastKey) > 0, "an index file got its keys out of order");
-        if (_lastKey is null) _metadata.LowKey = ToBound(newest.Key);
+        if (_lastKey is null) _metadata.LowKey = SSTableMetadata.ToBound(newest.Key);
         _lastKey = newest.Key;
         for (var i = 0; i < versions.Length; i++)
             AddVersion(versions[i], isNewest: i == 0, shadowsLive, i == versions.Length - 1 ? replaced : default);
@@ -113,8 +113,6 @@ internal sealed class SSTableWriter : IDisposable
         _leaseKeys.Dispose();
         File.EndWriting();
     }
-
-    private static byte[] ToBound(byte[] key) => key[..Math.Min(key.Length, SSTableMetadata.MaxBoundBytes)];
 
     private void AddVersion(in PlacedVersion placed, bool isNewest, bool shadowsLive, ReplacedVersionInfo replaced)
     {
@@ -213,7 +211,7 @@ internal sealed class SSTableWriter : IDisposable
     /// <summary>The size and checksum in the footer cover only the bytes before it.</summary>
     private void WriteFooter()
     {
-        _metadata.HighKey = ToBound(_lastKey ?? []);
+        _metadata.HighKey = SSTableMetadata.ToBound(_lastKey ?? []);
         _metadata.LargestBlockBytes = _output.LargestBlockBytes;
         _metadata.SizeBytes = _output.SizeBytes;
         _metadata.Crc = _output.Crc;

@@ -103,10 +103,15 @@ internal sealed class SortedRunWriter(ValueStore store, CompactionWatermark wate
         }
     }
 
-    /// <summary>Ensures that there is a file, even an empty one. The manifest in a snapshot must list at least one SSTable.</summary>
-    public void RequireFile()
+    /// <summary>
+    /// Ends the last file. With <paramref name="requiresFile"/>, it writes an empty file if there is no other, because the manifest in a
+    /// snapshot must list at least one SSTable.
+    /// </summary>
+    public void Complete(bool requiresFile)
     {
-        if (_files.Count == 0) _file ??= new(store, KeptFreeBytes);
+        EndFileAtOnce(next: null);
+        if (requiresFile && _files.Count == 0) _file = new(store, KeptFreeBytes);
+        EndFileAtOnce(next: null);
     }
 
     /// <summary>Deletes the files, because nothing will use them.</summary>
