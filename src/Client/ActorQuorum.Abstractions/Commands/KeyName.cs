@@ -7,20 +7,16 @@ namespace ActorQuorum.Commands;
 /// A text of up to 64 bytes is encoded as a length byte followed by the text, and a longer text as 0xff followed by its SHA-256 hash. The
 /// encoding is therefore prefix-free, so that a range read for one name never includes another, and takes at most 65 bytes.
 /// </remarks>
-internal readonly struct KeyName
+internal readonly struct KeyName(ReadOnlyMemory<byte> memory)
 {
     public const int MaxBytes = 1 + MaxPlainBytes;
 
     private const int MaxPlainBytes = 64;
     private const byte HashMarker = 0xff;
 
-    private readonly ReadOnlyMemory<byte> _bytes;
+    public ReadOnlyMemory<byte> Memory => memory;
 
-    public KeyName(ReadOnlyMemory<byte> bytes) => _bytes = bytes;
-
-    public ReadOnlyMemory<byte> Memory => _bytes;
-
-    public ReadOnlySpan<byte> Span => _bytes.Span;
+    public ReadOnlySpan<byte> Span => memory.Span;
 
     public bool IsValid
     {

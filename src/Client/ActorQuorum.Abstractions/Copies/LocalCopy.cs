@@ -102,12 +102,12 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     /// <exception cref="ObjectDisposedException">The copy was disposed before it had loaded.</exception>
     public async Task<LocalCopyState> LoadAsync(TimeSpan patience = default, CancellationToken cancellationToken = default)
     {
-        var startedAt = Scheduler.Time.GetTimestamp();
+        var startedAt = MonotonicTimestamp.Now;
         await foreach (var state in FollowAsync(cancellationToken).AnyContext())
         {
             if (state.Revision > 0) return state;
             if (state.Problem is not { } problem) continue;
-            var hasTime = patience == Timeout.InfiniteTimeSpan || Scheduler.Time.GetElapsedTime(startedAt) < patience;
+            var hasTime = patience == Timeout.InfiniteTimeSpan || startedAt.Elapsed < patience;
             if (hasTime && IsOutage(problem)) continue;
             throw problem is QuorumException known
                 ? new QuorumException(known.Error, known.Message, known) { Cause = known.Cause }

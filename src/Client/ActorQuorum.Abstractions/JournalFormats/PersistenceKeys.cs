@@ -124,8 +124,6 @@ internal sealed class PersistenceKeys
     public KeyInterval Records(KeyName id, long fromSequenceNr) =>
         WithPrefix(Key('e', id.Span)) with { Start = Record(id, Math.Max(0, fromSequenceNr)).Memory };
 
-    public ByteString TagIndex(string tag) => Key('t', KeyName.Of(tag).Span);
-
     /// <summary>The prefix of a tag's index, or of the all-events index if <paramref name="tag"/> is the default value.</summary>
     public ByteString Index(KeyName tag) => tag.Span.IsEmpty ? AllIndex : Key('t', tag.Span);
 

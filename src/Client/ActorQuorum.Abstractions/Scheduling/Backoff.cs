@@ -23,7 +23,9 @@ internal sealed class Backoff(TimeSpan first, TimeSpan max)
     /// <summary>Call this after a success.</summary>
     public void Reset() => _ceiling = TimeSpan.Zero;
 
+    /// <summary>Waits for the next delay, and throws if the wait is cancelled.</summary>
+    public Task DelayAsync(CancellationToken cancellationToken = default) => Task.Delay(Next(), Scheduler.Time, cancellationToken);
+
     /// <summary>Waits for the next delay. Cancellation ends the wait without an exception.</summary>
-    public async Task PauseAsync(CancellationToken stop) =>
-        await Task.Delay(Next(), Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+    public async Task PauseAsync(CancellationToken stop) => await DelayAsync(stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
 }

@@ -28,8 +28,5 @@ internal readonly record struct ExpirySchedule(DateTimeOffset Time, DateTimeOffs
         return new(all.Min(each => each.Time), all.Min(each => each.WarningTime));
     }
 
-    /// <summary>For a certificate whose lifetime is unknown.</summary>
-    public static ExpirySchedule At(DateTimeOffset end) => new(end, end - s_maxWarningPeriod);
-
     public bool IsNear(DateTimeOffset now) => now > WarningTime;
 }

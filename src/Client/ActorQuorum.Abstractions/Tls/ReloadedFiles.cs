@@ -4,7 +4,11 @@ namespace ActorQuorum.Tls;
 /// A value that is loaded from files and reloaded when one of them changes, so that certificates can be renewed without a restart.
 /// If the new files are invalid, the previous value is kept. A separate thread reads them, because their disk can hang.
 /// </summary>
-internal sealed class ReloadedFiles<T>
+/// <param name="paths">The files to watch.</param>
+/// <param name="read">Reads the value from the files, for the first time in the constructor.</param>
+/// <param name="onReload">Called once per change, with null on success or with the exception if the reload failed.</param>
+/// <param name="time">Measures the interval between checks.</param>
+internal sealed class ReloadedFiles<T>(string[] paths, Func<T> read, Action<Exception?> onReload, TimeProvider time)
     where T : class
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(1);
@@ -16,30 +20,13 @@ internal sealed class ReloadedFiles<T>
     private static readonly TimeSpan s_hangTime = TimeSpan.FromSeconds(4);
 
     private readonly Lock _gate = new();
-    private readonly string[] _paths;
-    private readonly Func<T> _read;
-    private readonly Action<Exception?> _onReload;
-    private readonly TimeProvider _time;
-    private FileState[] _states;
-    private long _checkedAt;
     private Task _check = Task.CompletedTask;
     private volatile string? _failure;
-    private volatile T _value;
 
-    /// <summary>Reads the value for the first time.</summary>
-    /// <param name="paths">The files to watch.</param>
-    /// <param name="read">Reads the value from the files.</param>
-    /// <param name="onReload">Called once per change, with null on success or with the exception if the reload failed.</param>
-    /// <param name="time">Measures the interval between checks.</param>
-    public ReloadedFiles(IEnumerable<string> paths, Func<T> read, Action<Exception?> onReload, TimeProvider time)
-    {
-        (_paths, _read, _onReload, _time) = ([.. paths], read, onReload, time);
-
-        // Record the file states first, so that the next check detects a change made during the read.
-        _states = ReadStates();
-        _value = read();
-        _checkedAt = time.GetTimestamp();
-    }
+    // Record the file states first, so that the next check detects a change made during the read.
+    private FileState[] _states = Array.ConvertAll(paths, FileState.Read);
+    private volatile T _value = read();
+    private long _checkedAt = time.GetTimestamp();
 
     /// <summary>Runs the checks. By default, each gets a new thread.</summary>
     public TaskScheduler Threads { get; init; } = TaskScheduler.Default;
@@ -64,8 +51,8 @@ internal sealed class ReloadedFiles<T>
         {
             lock (_gate)
             {
-                var isHung = !_check.IsCompleted && _time.GetElapsedTime(_checkedAt) > s_hangTime;
-                return isHung ? $"The disk of \"{_paths[0]}\" is not responding." : _failure;
+                var isHung = !_check.IsCompleted && time.GetElapsedTime(_checkedAt) > s_hangTime;
+                return isHung ? $"The disk of \"{paths[0]}\" is not responding." : _failure;
             }
         }
     }
@@ -80,18 +67,18 @@ internal sealed class ReloadedFiles<T>
         TimeSpan wait;
         lock (_gate)
         {
-            if (_check.IsCompleted && _time.GetElapsedTime(_checkedAt) >= CheckPeriod)
+            if (_check.IsCompleted && time.GetElapsedTime(_checkedAt) >= CheckPeriod)
             {
-                _checkedAt = _time.GetTimestamp();
+                _checkedAt = time.GetTimestamp();
                 const TaskCreationOptions Options = TaskCreationOptions.LongRunning | TaskCreationOptions.HideScheduler;
                 _check = Task.Factory.StartNew(ReloadIfChanged, CancellationToken.None, Options, Threads);
             }
 
             check = _check;
-            wait = s_maxWait - _time.GetElapsedTime(_checkedAt);
+            wait = s_maxWait - time.GetElapsedTime(_checkedAt);
         }
 
-        if (wait > TimeSpan.Zero) await check.WaitAsync(wait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (wait > TimeSpan.Zero) await check.WaitAsync(wait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>
@@ -99,20 +86,20 @@ internal sealed class ReloadedFiles<T>
     /// </summary>
     private void ReloadIfChanged()
     {
-        var states = ReadStates();
+        var states = Array.ConvertAll(paths, FileState.Read);
         var hasChanged = !states.AsSpan().SequenceEqual(_states);
         if (!hasChanged && _failure is null) return;
         _states = states;
         var failure = TryReload();
         _failure = failure?.Message;
-        if (hasChanged || failure is null) _onReload(failure);
+        if (hasChanged || failure is null) onReload(failure);
     }
 
     private Exception? TryReload()
     {
         try
         {
-            _value = _read();
+            _value = read();
             return null;
         }
         catch (Exception e) when (CertificateFile.IsUnreadable(e))
@@ -120,8 +107,6 @@ internal sealed class ReloadedFiles<T>
             return e;
         }
     }
-
-    private FileState[] ReadStates() => Array.ConvertAll(_paths, FileState.Read);
 
     private readonly record struct FileState(DateTime LastWriteTime, long Length)
     {

@@ -252,8 +252,8 @@ internal sealed class Endpoint : IDisposable
         var failure => CreateException(CallFailure.NotSent, $"the login failed: {failure.Message}", e),
     };
 
-    private CallFailedException CreateException(CallFailure failure, string message, RpcException e) =>
-        new(failure, message, e) { Address = Address };
+    public CallFailedException CreateException(CallFailure failure, string message, Exception? cause = null) =>
+        new(failure, message, cause) { Address = Address };
 
     /// <summary>Returns why there was no usable connection, or null if the request may have been sent.</summary>
     private NotConnectedException? FindConnectFailure(Exception? e)

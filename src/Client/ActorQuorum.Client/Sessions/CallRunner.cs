@@ -239,7 +239,7 @@ internal sealed class CallRunner(Session session)
     {
         var epoch = session.Home.Epoch;
         await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
-        if (epoch.HasEnded) throw new CallFailedException(CallFailure.NotSent, ClusterEpoch.EndReason) { Address = endpoint.Address };
+        if (epoch.HasEnded) throw endpoint.CreateException(CallFailure.NotSent, ClusterEpoch.EndReason);
     }
 
     private async Task ProbeAsync(Failover failover, Endpoint endpoint, TimeSpan timeout, CancellationToken cancellationToken)

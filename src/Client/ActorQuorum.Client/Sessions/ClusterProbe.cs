@@ -32,8 +32,13 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
 
     private readonly Lock _gate = new();
     private volatile Task _running = Task.CompletedTask;
-    private long _endedAt = Scheduler.Time.GetTimestamp();
-    private long _rejectedAt;
+    private MonotonicTimestamp _endedAt = MonotonicTimestamp.Now;
+
+    /// <summary>
+    /// When the member list was last denied, as some servers and proxies do before a login. Calls then proceed unchecked for a while.
+    /// </summary>
+    private MonotonicTimestamp _rejectedAt;
+
     private volatile string _seenClustersText = "";
     private volatile bool _isHomeEverywhere;
 
@@ -45,12 +50,7 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     public bool NeedsProbeBeforeCall =>
         (home.Current is not { } cluster
             || (cluster.Fingerprint.BootstrapId == 0 && session.Endpoints.Count == 1 && session.Responsive is null))
-        && !WasRecentlyRejected;
-
-    /// <summary>
-    /// Whether the member list was recently denied, as some servers and proxies do before a login. Calls then proceed unchecked.
-    /// </summary>
-    private bool WasRecentlyRejected => Volatile.Read(ref _rejectedAt) != 0 && Scheduler.Time.GetElapsedTime(_rejectedAt) < s_periodInDoubt;
+        && !_rejectedAt.IsWithin(s_periodInDoubt);
 
     /// <summary>Makes an endpoint expect the home cluster, and report foreign nodes to this object.</summary>
     public Endpoint Attach(Endpoint endpoint)
@@ -139,7 +139,7 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
         catch (CallFailedException e)
             when (e.Code != ErrorCode.OldToken && (e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint || e.LacksMethod))
         {
-            Volatile.Write(ref _rejectedAt, Scheduler.Time.GetTimestamp());
+            _rejectedAt.SetToNow();
             return null;
         }
         catch (CallFailedException e) when (e.MayHaveEffect && rules.RetryMode is RetryMode.Deduplicated or RetryMode.AfterNoEffect)
@@ -151,7 +151,7 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
 
     private void StartIfDue(TimeSpan period)
     {
-        if (_running.IsCompleted && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _endedAt)) >= period) _ = Start(first: null, s_timeout);
+        if (_running.IsCompleted && _endedAt.Elapsed >= period) _ = Start(first: null, s_timeout);
     }
 
     /// <summary>
@@ -174,7 +174,7 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
         var seen = await FindClustersAsync(endpoints, first, timeout).AnyContext();
         var isHomeServing = !home.MayChooseAnew || seen.TrueForAll(cluster => cluster.Fingerprint == home.Current!.Fingerprint)
             || await IsHomeServingAsync(seen, timeout).AnyContext();
-        Volatile.Write(ref _endedAt, Scheduler.Time.GetTimestamp());
+        _endedAt.SetToNow();
         if (epoch.HasEnded) return;
         _seenClustersText = string.Join(" and ", seen);
         _isHomeEverywhere = seen is [var only] && only.Addresses.Length == endpoints.Count;

@@ -126,7 +126,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         if (round.Waiting.Count == 0 && round.Pass == Pass.Quick) round.Begin(Pass.Slow, round.Slow);
         if (round.Waiting.Count == 0 && round.Pass == Pass.Slow) round.Begin(Pass.Leaderless, round.Leaderless);
         while (round.Pass == Pass.Leaderless && IsTooLateToAwaitLeader && round.Waiting.TryDequeue(out var skipped))
-            Record(new(CallFailure.NotAccepted, EtcdErrors.NoLeader) { Address = skipped.Address });
+            Record(skipped.CreateException(CallFailure.NotAccepted, EtcdErrors.NoLeader));
         if (!round.Waiting.TryDequeue(out var endpoint)) return EndRound(round);
         return NeedsProbes && round.Pass != Pass.Leaderless
             ? new FailoverStep.Probe(endpoint, GetProbeTimeout(round.Pass))

@@ -16,7 +16,7 @@ internal sealed class LeaderSearch(Session session)
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
 
     private Endpoint? _leader;
-    private long _searchedAt;
+    private MonotonicTimestamp _searchedAt;
     private int _failedSearches;
     private bool _isSearching;
 
@@ -28,8 +28,7 @@ internal sealed class LeaderSearch(Session session)
     {
         // This client may be unable to reach the leader, so only the first few unsuccessful searches are repeated quickly.
         var period = Leader is null && _failedSearches < 3 ? s_periodWithoutLeader : s_period;
-        var searchedAt = Volatile.Read(ref _searchedAt);
-        if (searchedAt != 0 && Scheduler.Time.GetElapsedTime(searchedAt) < period) return;
+        if (_searchedAt.IsWithin(period)) return;
         if (Interlocked.Exchange(ref _isSearching, true)) return;
         Scheduler.Detach(SearchAsync, endpoint);
     }
@@ -63,7 +62,7 @@ internal sealed class LeaderSearch(Session session)
 
         _failedSearches = found is null ? _failedSearches + 1 : 0;
         Volatile.Write(ref _leader, found);
-        Volatile.Write(ref _searchedAt, Scheduler.Time.GetTimestamp());
+        _searchedAt.SetToNow();
         Volatile.Write(ref _isSearching, false);
     }
 }

@@ -42,6 +42,6 @@ internal static class ResponseHeaders
         var rejection = endpoint.TranslateException(Endpoint.OtherCluster());
         return rules.RetryMode == RetryMode.Idempotent
             ? rejection
-            : new(CallFailure.ResponseLost, rejection.Message, rejection) { Address = endpoint.Address };
+            : endpoint.CreateException(CallFailure.ResponseLost, rejection.Message, rejection);
     }
 }

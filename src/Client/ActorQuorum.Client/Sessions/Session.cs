@@ -96,8 +96,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
     /// <exception cref="CallFailedException">The endpoint must not get the call.</exception>
     public Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
     {
-        if (endpoint.IsRetired)
-            throw new CallFailedException(CallFailure.NotSent, "the address is no longer in the settings") { Address = endpoint.Address };
+        if (endpoint.IsRetired) throw endpoint.CreateException(CallFailure.NotSent, "the address is no longer in the settings");
         return _survey.NeedsProbeBeforeCall && !TriesOnce ? _survey.AdmitAsync(endpoint, rules, cancellationToken) : Task.CompletedTask;
     }
 

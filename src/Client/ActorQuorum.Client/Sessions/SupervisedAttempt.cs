@@ -87,7 +87,7 @@ internal sealed class SupervisedAttempt<T>(
             && e is CallFailedException { IsFromStateMachine: false } or ObjectDisposedException)
         {
             // The outcome is unknown, because a hedged copy may have taken effect despite this error.
-            throw new CallFailedException(CallFailure.ResponseLost, e.Message, e) { Address = endpoint.Address };
+            throw endpoint.CreateException(CallFailure.ResponseLost, e.Message, e);
         }
     }
 
@@ -97,8 +97,7 @@ internal sealed class SupervisedAttempt<T>(
         var backoff = Backoff.Quick();
         while (!await ShouldFailOverAsync().WaitAsync(ended).AnyContext())
             await Task.Delay(_hasPassedCheck ? s_supervisionDelay : backoff.Next(), Scheduler.Time, ended).AnyContext();
-        outcome.TrySetException(
-            new CallFailedException(CallFailure.ResponseLost, "the node is unresponsive or has no leader") { Address = endpoint.Address });
+        outcome.TrySetException(endpoint.CreateException(CallFailure.ResponseLost, "the node is unresponsive or has no leader"));
     }
 
     private async Task<bool> ShouldFailOverAsync()

@@ -18,7 +18,7 @@ internal sealed class WriteNumbers(Session session)
     private static readonly TimeSpan s_reprobeInterval = TimeSpan.FromSeconds(5);
 
     private WriteSession? _writeSession;
-    private long _unsupportedAt;
+    private MonotonicTimestamp _unsupportedAt;
 
     /// <summary>Numbers a write if a write session is already open, and otherwise returns null.</summary>
     public WriteSession.Write? TryBegin() => Volatile.Read(ref _writeSession)?.Begin();
@@ -39,8 +39,7 @@ internal sealed class WriteNumbers(Session session)
     /// <summary>Opens a write session, or returns null if the cluster does not support them.</summary>
     private async Task<WriteSession?> OpenAsync(bool usesCachedResult, Deadline deadline, CancellationToken cancellationToken)
     {
-        var unsupportedAt = Volatile.Read(ref _unsupportedAt);
-        if (usesCachedResult && unsupportedAt != 0 && Scheduler.Time.GetElapsedTime(unsupportedAt) < s_reprobeInterval) return null;
+        if (usesCachedResult && _unsupportedAt.IsWithin(s_reprobeInterval)) return null;
         try
         {
             var opened = await session.Runner.CallAsync(
@@ -60,7 +59,7 @@ internal sealed class WriteNumbers(Session session)
             // The server is etcd.
         }
 
-        Volatile.Write(ref _unsupportedAt, Scheduler.Time.GetTimestamp());
+        _unsupportedAt.SetToNow();
         return null;
     }
 }

@@ -49,7 +49,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     private readonly Dictionary<long, PendingCall> _open = [];
     private readonly Queue<PendingCall> _unsent = [];
     private readonly List<long> _cancelled = [];
-    private readonly long _openedAt = Scheduler.Time.GetTimestamp();
+    private readonly MonotonicTimestamp _openedAt = MonotonicTimestamp.Now;
     private ITimer? _timer;
     private TaskCompletionSource? _sendSignal;
     private DateTime _checkAt;
@@ -309,7 +309,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
 
             var isIdle = _open.Count == 0 && now - _lastCallAt >= maxIdleTime;
             var isStuck = _open.Values.Any(call => now - call.StartedAt >= maxIdleTime);
-            if (isIdle || isStuck || Scheduler.Time.GetElapsedTime(_openedAt) >= s_maxAge)
+            if (isIdle || isStuck || _openedAt.Elapsed >= s_maxAge)
             {
                 // The stream accepts no more calls, and ends when the open ones have their responses.
                 _isClosing = true;

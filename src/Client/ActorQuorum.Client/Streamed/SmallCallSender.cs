@@ -32,7 +32,7 @@ internal sealed class SmallCallSender(CallInvoker calls, Func<string?> getCluste
     private static readonly TimeSpan s_maxIdleTime = TimeSpan.FromSeconds(1);
 
     private CallStream? _stream;
-    private long _rejectedAt;
+    private MonotonicTimestamp _rejectedAt;
     private int _unaryCalls;
     private int _getsToSkip;
     private int _rangesToSkip;
@@ -136,8 +136,7 @@ internal sealed class SmallCallSender(CallInvoker calls, Func<string?> getCluste
     private void Open()
     {
         var current = Volatile.Read(ref _stream);
-        var rejectedAt = Volatile.Read(ref _rejectedAt);
-        if (current is { IsClosing: false } || (rejectedAt != 0 && Scheduler.Time.GetElapsedTime(rejectedAt) < s_reopenDelay)) return;
+        if (current is { IsClosing: false } || _rejectedAt.IsWithin(s_reopenDelay)) return;
         var stream = new CallStream(s_maxIdleTime) { ClusterHeader = getClusterHeader() };
         if (Interlocked.CompareExchange(ref _stream, stream, current) != current) return;
 
@@ -147,7 +146,7 @@ internal sealed class SmallCallSender(CallInvoker calls, Func<string?> getCluste
 
     private async Task RunAsync(CallStream stream)
     {
-        if (!await stream.RunAsync(calls).AnyContext()) Volatile.Write(ref _rejectedAt, Scheduler.Time.GetTimestamp());
+        if (!await stream.RunAsync(calls).AnyContext()) _rejectedAt.SetToNow();
     }
 
     /// <summary>

@@ -11,15 +11,15 @@ internal sealed class HttpConnection(SocketsHttpHandler handler) : HttpMessageIn
 {
     /// <summary>The channel holds one reference until it replaces this connection.</summary>
     private int _referenceCount = 1;
-    private long _progressAt = Scheduler.Time.GetTimestamp();
+    private MonotonicTimestamp _progressAt = MonotonicTimestamp.Now;
     private volatile bool _hasResponded;
 
     /// <inheritdoc cref="IChannel.IsOpening"/>
-    public bool IsOpening => !_hasResponded && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _progressAt)) < Dialer.Timeout;
+    public bool IsOpening => !_hasResponded && _progressAt.Elapsed < Dialer.Timeout;
 
     public void OnProgress()
     {
-        if (!_hasResponded) Volatile.Write(ref _progressAt, Scheduler.Time.GetTimestamp());
+        if (!_hasResponded) _progressAt.SetToNow();
     }
 
     public void OnResponse() => _hasResponded = true;

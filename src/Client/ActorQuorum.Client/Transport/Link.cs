@@ -12,7 +12,7 @@ internal sealed class Link(IChannel channel)
     private static readonly TimeSpan s_minAge = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
-    private long? _replacedAt;
+    private MonotonicTimestamp? _replacedAt;
     private int _generation;
 
     public IChannel Channel => channel;
@@ -25,11 +25,11 @@ internal sealed class Link(IChannel channel)
     {
         lock (_gate)
         {
-            if (generation != _generation || (_replacedAt is { } at && Scheduler.Time.GetElapsedTime(at) < s_minAge)) return;
+            if (generation != _generation || _replacedAt?.Elapsed < s_minAge) return;
 
             // Let a handshake finish. With a distant node it takes longer than a health check, and would otherwise be restarted forever.
             if (channel.IsOpening) return;
-            _replacedAt = Scheduler.Time.GetTimestamp();
+            _replacedAt = MonotonicTimestamp.Now;
             channel.Reconnect();
             _generation++;
         }

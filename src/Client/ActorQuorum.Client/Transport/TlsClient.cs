@@ -15,31 +15,21 @@ internal sealed record TlsSettingNames(string Authority, string Certificate, str
 /// Performs the client's TLS handshakes with nodes, using the configured CAs and client certificate, and explains why a handshake or a
 /// server certificate was rejected.
 /// </summary>
-internal sealed class TlsClient
+/// <remarks>Each new connection uses the current contents of the files, so that they can be renewed while the application runs.</remarks>
+internal sealed class TlsClient(
+    ReloadedFiles<X509ChainPolicy>? trust, ReloadedFiles<SslStreamCertificateContext>? clientCertificate, TlsSettingNames names)
 {
-    // Each new connection uses the current contents of the files, so that they can be renewed while the application runs.
-    private readonly ReloadedFiles<X509ChainPolicy>? _trust;
-    private readonly ReloadedFiles<SslStreamCertificateContext>? _certificate;
-    private readonly TlsSettingNames _names;
-
-    private TlsClient(ReloadedFiles<X509ChainPolicy>? trust, ReloadedFiles<SslStreamCertificateContext>? certificate, TlsSettingNames names)
-    {
-        _trust = trust;
-        _certificate = certificate;
-        _names = names;
-    }
-
     /// <summary>
     /// An additional check that can accept a server certificate which the CAs have not signed. The host name must still match.
     /// </summary>
     public Func<X509Certificate2, X509Chain?, bool>? AlsoTrusts { get; set; }
 
-    public bool HasCertificate => _certificate is not null;
+    public bool HasCertificate => clientCertificate is not null;
 
     /// <summary>Why the caller's client certificate is not presented, for error messages. Null unless it was withheld.</summary>
     public string? WithholdingReason { get; private init; }
 
-    public ExpirySchedule? CertificateExpiry => _certificate is null ? null : ExpirySchedule.Of(_certificate.Current);
+    public ExpirySchedule? CertificateExpiry => clientCertificate is null ? null : ExpirySchedule.Of(clientCertificate.Current);
 
     /// <summary>Uses the system trust store and no client certificate.</summary>
     public static TlsClient CreateDefault(TlsSettingNames names) => new(null, null, names);
@@ -63,7 +53,7 @@ internal sealed class TlsClient
     }
 
     /// <summary>Returns a client that trusts the same CAs but presents no client certificate.</summary>
-    public TlsClient WithholdCertificate(string reason) => HasCertificate ? new(_trust, null, _names) { WithholdingReason = reason } : this;
+    public TlsClient WithholdCertificate(string reason) => HasCertificate ? new(trust, null, names) { WithholdingReason = reason } : this;
 
     /// <summary>Performs the TLS handshake on a new connection.</summary>
     /// <exception cref="IOException">The server has no valid certificate, or does not support TLS.</exception>
@@ -82,7 +72,8 @@ internal sealed class TlsClient
             await stream.DisposeAsync().ConfigureAwait(false);
             if (e is AuthenticationException or IOException)
                 throw new IOException(
-                    validationError ?? $"the TLS handshake failed: {GetInnermostMessage(e).TrimEnd('.')}. Does this port support TLS?", e);
+                    validationError
+                    ?? $"the TLS handshake failed: {e.GetBaseException().Message.TrimEnd('.')}. Does this port support TLS?", e);
             throw;
         }
     }
@@ -94,8 +85,8 @@ internal sealed class TlsClient
     {
         TargetHost = host,
         ApplicationProtocols = [SslApplicationProtocol.Http2],
-        ClientCertificateContext = _certificate?.Current,
-        CertificateChainPolicy = _trust?.Current,
+        ClientCertificateContext = clientCertificate?.Current,
+        CertificateChainPolicy = trust?.Current,
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
         {
             var error = Validate(host, certificate, chain, errors);
@@ -121,26 +112,20 @@ internal sealed class TlsClient
     private string? Validate(string host, X509Certificate? presented, X509Chain? chain, SslPolicyErrors errors)
     {
         if (presented is not X509Certificate2 certificate) return "it has no certificate";
-        if (_trust is not null && errors != SslPolicyErrors.None && chain?.BuildToAnchor(certificate) == true)
+        if (trust is not null && errors != SslPolicyErrors.None && chain?.BuildToAnchor(certificate) == true)
             errors &= ~SslPolicyErrors.RemoteCertificateChainErrors;
         if (errors == SslPolicyErrors.None) return null;
         if (errors == SslPolicyErrors.RemoteCertificateChainErrors && AlsoTrusts?.Invoke(certificate, chain) == true) return null;
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
                 certificate, chain, "its certificate is not valid for server authentication",
-                _trust is null
-                    ? $"its certificate is not signed by a trusted CA: specify the certificate authority with {_names.Authority}"
-                    : $"its certificate is not signed by a trusted CA: check that {_names.Authority} is the CA of this cluster")
+                trust is null
+                    ? $"its certificate is not signed by a trusted CA: specify the certificate authority with {names.Authority}"
+                    : $"its certificate is not signed by a trusted CA: check that {names.Authority} is the CA of this cluster")
             : $"its certificate is not for {host}, but for {string.Join(", ", GetHosts(certificate))}";
     }
 
     private static IEnumerable<string> GetHosts(X509Certificate2 certificate) =>
         certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(
             names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())));
-
-    private static string GetInnermostMessage(Exception e)
-    {
-        while (e.InnerException is { } inner) e = inner;
-        return e.Message;
-    }
 }

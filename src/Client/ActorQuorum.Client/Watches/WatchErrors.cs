@@ -21,7 +21,7 @@ internal static class WatchErrors
                 + "and to 400,000 per client. Raise that setting, or watch a prefix instead of single keys");
         }
 
-        cause ??= new CallFailedException(CallFailure.Rejected, reason) { Address = endpoint.Address };
+        cause ??= endpoint.CreateException(CallFailure.Rejected, reason);
         var needed = watch.WaiterPrefix is { } prefix ? LockWaiter.AllKeys(LockWaiter.GetName(prefix)) : watch.Keys;
         var explained = AuthErrorMessages.Explain(reason, endpoint.Login?.Name, $"watch {AuthErrorMessages.Describe(needed)}");
         return new(QuorumError.Refused, $"{endpoint.Address}: {explained}", cause);
@@ -34,13 +34,13 @@ internal static class WatchErrors
         new(QuorumError.NoLeader, $"no node can resume the watch at revision {revision}; last error: {outage.Message}.", outage);
 
     public static CallFailedException Silent(Endpoint endpoint) =>
-        new(CallFailure.ResponseLost, "the node is not responding") { Address = endpoint.Address };
+        endpoint.CreateException(CallFailure.ResponseLost, "the node is not responding");
 
     /// <summary>Describes the end of a stream whose watches can resume.</summary>
     public static CallFailedException Interrupted(Endpoint endpoint, Exception? error)
     {
         var failure = error is RpcException ended ? endpoint.TranslateException(ended) : error as CallFailedException;
         if (failure is { Failure: not (CallFailure.Rejected or CallFailure.WrongEndpoint) }) return failure;
-        return new(CallFailure.Unavailable, failure?.Message ?? "the node ended the watch", error) { Address = endpoint.Address };
+        return endpoint.CreateException(CallFailure.Unavailable, failure?.Message ?? "the node ended the watch", error);
     }
 }

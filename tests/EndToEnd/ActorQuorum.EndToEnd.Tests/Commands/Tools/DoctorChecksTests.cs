@@ -107,8 +107,8 @@ public sealed class DoctorChecksTests
 
     [Fact]
     public void The_certificate_of_the_command_is_checked_too() =>
-        new ClusterChecks([Healthy(1)], s_now, ExpirySchedule.At(s_now.AddDays(2))).Run().SelectMany(check => check.Findings).Single()
-            .Problem
+        new ClusterChecks([Healthy(1)], s_now, new ExpirySchedule(s_now.AddDays(2), WarningTime: s_now.AddDays(-12))).Run()
+            .SelectMany(check => check.Findings).Single().Problem
             .ShouldBe("The certificate of this client expires on 2030-01-03.");
 
     private static IReadOnlyList<Check> Run(ExaminedMember second) => new ClusterChecks([Healthy(1), second], s_now, null).Run();
