@@ -41,7 +41,6 @@ internal sealed class CoalescedRead(QuorumStore store, KeyInterval keys)
             }
             catch (Exception failure)
             {
-                // The callers get the exception.
                 callers.SetException(failure);
 
                 // Observe the exception, because all callers may have been cancelled.

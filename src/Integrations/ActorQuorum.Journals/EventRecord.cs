@@ -1,6 +1,5 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.JournalFormats;
-using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
 
@@ -16,8 +15,6 @@ namespace ActorQuorum.Journals;
 /// <param name="Events">At least one event, in ascending order.</param>
 internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<StoredEvent> Events)
 {
-    private const int UsualHeaderBytes = 96;
-
     public long LastSequenceNr => Events[^1].SequenceNr;
 
     public static EventRecord? TryDecode(KeyValue entry, out InvalidDataException? corruption)
@@ -70,8 +67,6 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
 
         return events.Length > 0 && reader.IsAtEnd ? new(epoch, longId, events) : throw reader.Corrupt();
     }
-
-    public ByteString Encode() => WriteTo(new(UsualHeaderBytes + Events[0].Payload.Bytes.Length)).ToValue();
 
     public PackedWriter WriteTo(PackedWriter writer)
     {

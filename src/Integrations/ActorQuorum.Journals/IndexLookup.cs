@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
 using Google.Protobuf;
@@ -10,7 +11,7 @@ internal sealed class IndexLookup(StoreReader reader, PersistenceKeys keys, Jour
     /// <summary>The number of event records that an index query reads concurrently.</summary>
     public const int MaxRecordReads = 32;
 
-    public ByteString GetIndex(string? tag) => tag is null ? keys.AllIndex : keys.TagIndex(tag);
+    public ByteString GetIndex(string? tag) => keys.Index(tag is null ? default : KeyName.Of(tag));
 
     /// <summary>Returns no events if the record belongs to other slices, or was deleted after the index was read.</summary>
     public async Task<IEnumerable<FoundEvent>> ReadAsync(IndexEntry entry, CancellationToken cancellationToken)

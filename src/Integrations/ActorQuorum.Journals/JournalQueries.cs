@@ -207,7 +207,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         var returnedRevision = 0L;
         while (true)
         {
-            var startedAt = Scheduler.Time.GetTimestamp();
+            var startedAt = MonotonicTimestamp.Now;
             var (_, revision) = await Metadata.ReadAsync(cancellationToken).AnyContext();
             await foreach (var page in _reader.ReadPagesAsync(range, FirstPageIds, cancellationToken).AnyContext())
             {
@@ -215,7 +215,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             }
 
             if (!isLive) yield break;
-            var scanTime = Scheduler.Time.GetElapsedTime(startedAt);
+            var scanTime = startedAt.Elapsed;
             returnedRevision = revision;
             await foreach (var changes in _reader.WatchAsync(range, revision, cancellationToken).AnyContext())
             {

@@ -128,19 +128,12 @@ internal sealed class RequestQueue
         public long SizeBytes => sizeBytes;
     }
 
-    private sealed class QueuedGateway(RequestQueue queue, IStoreGateway inner, bool isUrgent) : IStoreGateway
+    private sealed class QueuedGateway(RequestQueue queue, IStoreGateway inner, bool isUrgent) : GatewayDecorator(inner)
     {
-        public ulong ClusterId => inner.ClusterId;
+        public override Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
+            queue.SendAsync(isUrgent, command, () => base.ProposeAsync(command, cancellationToken), cancellationToken);
 
-        public ClusterEpoch? Epoch => inner.Epoch;
-
-        public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
-            queue.SendAsync(isUrgent, command, () => inner.ProposeAsync(command, cancellationToken), cancellationToken);
-
-        public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
-            queue.SendAsync(isUrgent, query, () => inner.QueryAsync(query, consistency, cancellationToken), cancellationToken);
-
-        public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
-            inner.WatchAsync(watch, cancellationToken);
+        public override Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
+            queue.SendAsync(isUrgent, query, () => base.QueryAsync(query, consistency, cancellationToken), cancellationToken);
     }
 }

@@ -32,7 +32,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
             }
             catch (QuorumException e) when (waitsForQuorum && e.IsTemporary)
             {
-                await Task.Delay((backoff ??= Backoff.Patient()).Next(), Scheduler.Time, cancellationToken).AnyContext();
+                await (backoff ??= Backoff.Patient()).DelayAsync(cancellationToken).AnyContext();
             }
         }
     }
@@ -102,7 +102,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
         }
         catch (QuorumException e) when (e.IsTemporary && e.Error != QuorumError.Overloaded)
         {
-            await Task.Delay(Backoff.Patient().Next(), Scheduler.Time, cancellationToken).AnyContext();
+            await Backoff.Patient().DelayAsync(cancellationToken).AnyContext();
             return false;
         }
     }

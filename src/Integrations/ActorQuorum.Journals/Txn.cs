@@ -12,17 +12,11 @@ internal static class Txn
 {
     public const int MaxFlatOperations = StoreTransaction.MaxOperations;
 
-    public static Compare ModifiedAt(ByteString key, long revision) =>
-        new() { Key = key, Target = CompareTarget.Mod, Result = CompareResult.Equal, ModRevision = revision };
-
     public static Compare ModifiedBefore(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Mod, Result = CompareResult.Less, ModRevision = revision };
 
     public static Compare Exists(ByteString key) =>
         new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Greater, CreateRevision = 0 };
-
-    public static Compare CreatedAt(ByteString key, long revision) =>
-        new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Equal, CreateRevision = revision };
 
     /// <summary>
     /// Tests that a persistence ID's highest sequence number is at most <paramref name="head"/>. A byte comparison works because the

@@ -43,7 +43,7 @@ public sealed class JournalOperatorBugs(ITestOutputHelper output) : KnownBugs(ou
             new Edit(Journals + "Projections/Offsets/SlicePositions.cs",
                 "positions.Min(position => position.GetOffset", "positions.Max(position => position.GetOffset")),
         Bug("replaced worker stores its batch",
-            new Edit(Journals + "Projections/Offsets/WorkerOffsets.cs", "writes.WhenUnchanged(_key, _revision).Put", "writes.Put")),
+            new Edit(Journals + "Projections/Offsets/WorkerOffsets.cs", "writes.WhenUnchanged(key, _revision).Put", "writes.Put")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

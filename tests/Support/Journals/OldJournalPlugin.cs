@@ -108,7 +108,7 @@ internal static class OldJournalPlugin
     {
         var events = DecodeEvents(keys, record) with { Epoch = epoch.Number };
         yield return Txn.Put(keys.Head(record.Id), Head.Encode(record.LastSequenceNr));
-        yield return Txn.Put(keys.Record(record.Id, record.LastSequenceNr), events.Encode());
+        yield return Txn.Put(keys.Record(record.Id, record.LastSequenceNr), events.WriteTo(new()).ToValue());
         if (record.KnownHighest == 0)
             yield return Txn.Put(keys.Id(record.Id), new PackedWriter().Text(record.Id.Text ?? events.LongId).ToValue());
         foreach (var tag in events.GetTags().Prepend(null))

@@ -69,7 +69,7 @@ internal sealed class IdDataEraser(PersistenceKeys keys, KeyName id)
         if (head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..]) throw CreateConcurrentChangeError("begun again");
 
         // The condition that the ID's record has not changed since it was read. Revision zero means that it does not exist.
-        var unchanged = Txn.ModifiedAt(keys.Head(id), head?.ModRevision ?? 0);
+        var unchanged = StoreCondition.ModifiedAt(keys.Head(id), head?.ModRevision ?? 0);
         await EraseSnapshotsAsync(cluster, unchanged, cancellationToken).AnyContext();
 
         // Count the events (key kind 'e') before they are deleted.
@@ -126,7 +126,7 @@ internal sealed class IdDataEraser(PersistenceKeys keys, KeyName id)
         {
             var txn = new TxnRequest
             {
-                Compare = { unchanged, Txn.ModifiedAt(stored.Key, stored.ModRevision) }, Success = { Txn.Delete(stored.Key) },
+                Compare = { unchanged, StoreCondition.ModifiedAt(stored.Key, stored.ModRevision) }, Success = { Txn.Delete(stored.Key) },
             };
             if (upload is { } chunked) txn.Success.Add(Txn.Delete(keys.Chunks(chunked)));
             if (!(await cluster.Store.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)

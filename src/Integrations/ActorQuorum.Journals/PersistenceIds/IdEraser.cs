@@ -98,7 +98,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     private async Task MarkAsErasingAsync(JournalTopology topology, CancellationToken cancellationToken)
     {
         var owners = topology.GetOwnerHistory(_id);
-        foreach (var cluster in owners) await ConfirmAsync(topology, cluster, cancellationToken).AnyContext();
+
+        // Each stored slice assignment must agree with the topology, so that the erasure misses no cluster.
+        foreach (var cluster in owners) await router.ConfirmAsync(topology, cluster, cancellationToken).AnyContext();
         await new IdRecordMover(router).CompleteMovesToOwnerAsync(_id, cancellationToken).AnyContext();
         foreach (var cluster in owners) await _projections.WaitAsync(cluster, cancellationToken).AnyContext();
         long? exportedAt = RequireExportedAsync is { } compare ? await CompareAsync(owners, compare, cancellationToken).AnyContext() : null;
@@ -159,7 +161,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         if (repairedIn is not null
             && await repairedIn.ChangeAsync(new AwaitRepairStep(_id, _tags), cancellationToken).AnyContext() != ChangeResult.Done)
             throw IdDataEraser.CreateConcurrentChangeError("been erased for good");
-        await ConfirmAsync(topology, owners[^1], cancellationToken).AnyContext();
+        await router.ConfirmAsync(topology, owners[^1], cancellationToken).AnyContext();
         return owners;
     }
 
@@ -190,14 +192,5 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         Task<ReadOnlyMemory<byte>> SendAsync() =>
             cluster.UnqueuedStore.ExecuteAsync(
                 CommandKind.PurgeJournal, new JournalPurge(cluster.Keys, revision).Encode(), cancellationToken);
-    }
-
-    /// <summary>
-    /// Verifies that a cluster's stored slice assignment agrees with <paramref name="topology"/>, so that the erasure misses no cluster.
-    /// </summary>
-    private async Task ConfirmAsync(JournalTopology topology, JournalClusterClient cluster, CancellationToken cancellationToken)
-    {
-        var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
-        await router.ConfirmAsync(topology, cluster, found, cancellationToken).AnyContext();
     }
 }

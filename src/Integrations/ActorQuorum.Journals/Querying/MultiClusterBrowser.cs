@@ -36,7 +36,9 @@ internal sealed class MultiClusterBrowser(JournalRouter router)
             foreach (var cluster in topology.GetOwnerHistory(KeyName.Of(persistenceId)))
             {
                 var (_, highest, writes, snapshots) = await Open(cluster).SummarizeAsync(persistenceId).AnyContext();
-                await router.ConfirmAsync(topology, cluster, CancellationToken.None).AnyContext();
+
+                // The only cluster of a journal without a map has already checked the reads itself.
+                if (cluster.HasMap) await router.ConfirmAsync(topology, cluster, CancellationToken.None, cluster.UrgentStore).AnyContext();
 
                 // The ID's current owner comes first, so the first nonzero sequence number is the highest.
                 sum = new(persistenceId, sum.Highest > 0 ? sum.Highest : highest, sum.Writes + writes, sum.Snapshots + snapshots);

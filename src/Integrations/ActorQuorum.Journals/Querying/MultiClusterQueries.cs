@@ -282,7 +282,7 @@ internal sealed record MultiClusterQueries(JournalRouter Router, bool IsLive)
         }
         catch (QuorumException e) when (IsLive && e.IsTemporary)
         {
-            await Task.Delay(Backoff.Patient().Next(), Scheduler.Time, cancellationToken).AnyContext();
+            await Backoff.Patient().DelayAsync(cancellationToken).AnyContext();
             return false;
         }
     }

@@ -14,36 +14,24 @@ namespace ActorQuorum.Journals.Slicing;
 /// A cluster with feature level 10 or higher checks this itself, because each request carries a token that identifies the expected
 /// assignment. For an older cluster, the assignment is read again after each read.
 /// </remarks>
-internal sealed class ConfirmedReads
+/// <param name="router">The journal.</param>
+/// <param name="cluster">The cluster.</param>
+/// <param name="store">The cluster's store, at the priority of these reads.</param>
+/// <param name="assignment">
+/// The assignment that all reads are checked against. Null for a journal on a single cluster, which rejects these reads by itself once
+/// it has become part of several.
+/// </param>
+internal sealed class ConfirmedReads(JournalRouter router, JournalClusterClient cluster, QuorumStore store, SliceAssignment? assignment)
 {
-    private readonly JournalRouter _router;
-    private readonly JournalClusterClient _cluster;
-    private readonly QuorumStore _store;
-
-    private ConfirmedReads(JournalRouter router, JournalClusterClient cluster, QuorumStore store, SliceAssignment? assignment)
-    {
-        _router = router;
-        _cluster = cluster;
-        _store = store;
-        Assignment = assignment;
-        Reader = new(store) { Send = assignment is null ? null : SendAsync };
-    }
-
-    /// <summary>
-    /// The assignment that all reads are checked against. Null for a journal on a single cluster, which rejects these reads by itself once
-    /// it has become part of several.
-    /// </summary>
-    public SliceAssignment? Assignment { get; }
-
     /// <summary>The reader, which throws <see cref="StaleRouteException"/> if the assignment has changed.</summary>
-    public StoreReader Reader { get; }
+    public StoreReader Reader => field ??= new(store) { Send = assignment is null ? null : SendAsync };
 
     public static async ValueTask<ConfirmedReads> OpenAsync(
         JournalRouter router, JournalTopology topology, JournalClusterClient cluster, bool isUrgent, CancellationToken cancellationToken)
     {
         var store = cluster.GetStore(isUrgent);
         var assignment = cluster.HasMap
-            ? cluster.VerifiedAssignment ?? await ReadAssignmentAsync(router, cluster, store, cancellationToken).AnyContext()
+            ? cluster.VerifiedAssignment ?? await router.VerifyAsync(cluster, cancellationToken, store).AnyContext()
             : null;
         return assignment?.Version > topology.Version ? throw new StaleRouteException() : new(router, cluster, store, assignment);
     }
@@ -52,33 +40,24 @@ internal sealed class ConfirmedReads
     /// Whether this cluster has received all records of the ID's slice from its former owners, so that those need not be consulted.
     /// That is always true for a journal on a single cluster.
     /// </summary>
-    public bool HasAllRecordsFor(KeyName id) => Assignment?.IsSettled(Slices.Of(id)) ?? true;
+    public bool HasAllRecordsFor(KeyName id) => assignment?.IsSettled(Slices.Of(id)) ?? true;
 
     public async Task<IdRecord> ReadRecordAsync(KeyName id, CancellationToken cancellationToken) =>
-        IdRecord.Decode((await Reader.GetAsync(_cluster.Keys.Head(id), cancellationToken).AnyContext()).Entry);
-
-    private static async Task<SliceAssignment?> ReadAssignmentAsync(
-        JournalRouter router, JournalClusterClient cluster, QuorumStore store, CancellationToken cancellationToken)
-    {
-        var found = await cluster.ReadAssignmentAsync(cancellationToken, store).AnyContext();
-        return await router.VerifyAsync(cluster, found, cancellationToken).AnyContext();
-    }
+        IdRecord.Decode((await Reader.GetAsync(cluster.Keys.Head(id), cancellationToken).AnyContext()).Entry);
 
     private async Task<(RangeResponse Response, long Revision)> SendAsync(RangeRequest request, CancellationToken cancellationToken)
     {
-        var assignment = Assignment!;
-
         // The cluster checks tokens if its assignment lists the completely moved slices, because the same feature level introduced both.
         // The token travels in the request's revision field.
-        var isCheckedByCluster = assignment.Settled is not null;
+        var isCheckedByCluster = assignment!.Settled is not null;
         if (isCheckedByCluster) request.Revision = assignment.Token;
-        var result = await _store.RangeAsync(request, cancellationToken).AnyContext();
+        var result = await store.RangeAsync(request, cancellationToken).AnyContext();
 
         // A restored cluster has the same assignment but a different Raft cluster ID.
-        if (isCheckedByCluster && _cluster.GetRaftClusterId(result.Response) == assignment.RaftId) return result;
+        if (isCheckedByCluster && cluster.GetRaftClusterId(result.Response) == assignment.RaftId) return result;
 
         // Reading the assignment throws for a restored cluster. A cluster that does not check tokens must still have the same assignment.
-        var current = await ReadAssignmentAsync(_router, _cluster, _store, cancellationToken).AnyContext();
+        var current = await router.VerifyAsync(cluster, cancellationToken, store).AnyContext();
         return !isCheckedByCluster && current?.Token == assignment.Token ? result : throw new StaleRouteException();
     }
 }

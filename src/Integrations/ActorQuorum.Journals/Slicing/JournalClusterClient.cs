@@ -17,40 +17,24 @@ namespace ActorQuorum.Journals.Slicing;
 /// </remarks>
 internal sealed class JournalClusterClient
 {
-    private readonly ClusterConnections _connections;
-    private readonly Func<JournalClusterClient, Task> _onMisrouted;
+    private readonly JournalRouter _router;
 
     /// <summary>Creates the client. It connects on first use.</summary>
     /// <param name="router">The journal and its connections.</param>
     /// <param name="entry">The cluster.</param>
     /// <param name="hasMap">False for the only cluster of a journal that has no map.</param>
-    /// <param name="onMisrouted">Refreshes the map after the cluster has rejected a request as misrouted.</param>
-    /// <param name="onNoResponse">Called when the cluster does not respond.</param>
-    public JournalClusterClient(
-        JournalRouter router, JournalCluster entry, bool hasMap, Func<JournalClusterClient, Task> onMisrouted, Action onNoResponse)
+    public JournalClusterClient(JournalRouter router, JournalCluster entry, bool hasMap)
     {
-        _connections = router.Connections;
-        _onMisrouted = onMisrouted;
-        Keys = router.Keys;
+        _router = router;
         MapEntry = entry;
         HasMap = hasMap;
         Replacement = new(router, this);
-        UrgentStore = Open(isUrgent: true);
-        Store = Open(isUrgent: false);
-        UnqueuedStore = Open(isUrgent: null);
-
-        // An isUrgent of null opens the store without a queue. The circuit breaker (Outage) and the replacement check send their own
-        // requests through that store, so it has neither of them.
-        QuorumStore Open(bool? isUrgent) =>
-            new(new JournalClusterGateway(entry.Name, hasMap, () => Connect(isUrgent), () => onMisrouted(this))
-        {
-            Outage = hasMap && isUrgent == true ? new(() => ReadAssignmentAsync(CancellationToken.None)) : null,
-            OnNoResponse = onNoResponse,
-            Replacement = hasMap && isUrgent is not null ? Replacement : null,
-        });
+        UrgentStore = new(new JournalClusterGateway(router, this, isUrgent: true));
+        Store = new(new JournalClusterGateway(router, this, isUrgent: false));
+        UnqueuedStore = new(new JournalClusterGateway(router, this, isUrgent: null));
     }
 
-    public PersistenceKeys Keys { get; }
+    public PersistenceKeys Keys => _router.Keys;
 
     public JournalCluster MapEntry { get; }
 
@@ -113,7 +97,7 @@ internal sealed class JournalClusterClient
     public async Task ChangeAsync(MapStep step, JournalMap map, CancellationToken cancellationToken)
     {
         var request = new MapChange(Keys, step, MapEntry.Id, map).Encode();
-        await UnqueuedStore.ExecuteAsync(Commands.CommandKind.MapJournal, request, cancellationToken).AnyContext();
+        await UnqueuedStore.ExecuteAsync(CommandKind.MapJournal, request, cancellationToken).AnyContext();
     }
 
     /// <summary>Sends a change to the state of a persistence ID or projection.</summary>
@@ -121,15 +105,9 @@ internal sealed class JournalClusterClient
     public async Task<ChangeResult> ChangeAsync(IJournalStep step, CancellationToken cancellationToken)
     {
         var request = new JournalChange(Keys, HasMap ? MapEntry.Id : 0, step).Encode();
-        var response = await Store.ExecuteAsync(Commands.CommandKind.ChangeJournal, request, cancellationToken).AnyContext();
+        var response = await Store.ExecuteAsync(CommandKind.ChangeJournal, request, cancellationToken).AnyContext();
         if ((ChangeResult)response.Span[0] != ChangeResult.OtherCluster) return (ChangeResult)response.Span[0];
-        await _onMisrouted(this).AnyContext();
+        await _router.VerifyAsync(this, CancellationToken.None).AnyContext();
         throw new StaleRouteException();
-    }
-
-    private IStoreGateway Connect(bool? isUrgent)
-    {
-        var (store, queue) = _connections.Get(MapEntry);
-        return (isUrgent is { } urgent ? queue.Open(store, urgent) : store).Gateway;
     }
 }

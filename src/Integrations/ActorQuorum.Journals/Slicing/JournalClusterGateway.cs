@@ -15,11 +15,13 @@ namespace ActorQuorum.Journals.Slicing;
 /// caller retries. If the journal has a map, the gateway also adds the cluster's name to errors, and flags each read as routed by the map,
 /// because the cluster rejects reads from clients that do not know of the map.
 /// </remarks>
-/// <param name="name">The cluster's name.</param>
-/// <param name="hasMap">Whether the journal has a map.</param>
-/// <param name="connect">Returns the underlying gateway. If it throws, the next request calls it again.</param>
-/// <param name="onMisrouted">Adopts the cluster's map, or throws if this is the wrong cluster.</param>
-internal sealed class JournalClusterGateway(string name, bool hasMap, Func<IStoreGateway> connect, Func<Task> onMisrouted) : IStoreGateway
+/// <param name="router">The journal and its connections.</param>
+/// <param name="cluster">The cluster.</param>
+/// <param name="isUrgent">
+/// The priority in the cluster's request queue, or null to bypass the queue. The circuit breaker and the replacement check send their own
+/// requests through the gateway without a queue, so that gateway has neither of them.
+/// </param>
+internal sealed class JournalClusterGateway(JournalRouter router, JournalClusterClient cluster, bool? isUrgent) : IStoreGateway
 {
     /// <summary>
     /// The encoded field that flags a read as routed. It is placed before the request's own fields, and the last value wins in protobuf, so
@@ -27,28 +29,24 @@ internal sealed class JournalClusterGateway(string name, bool hasMap, Func<IStor
     /// </summary>
     private static readonly byte[] s_routedFlag = new RangeRequest { Revision = JournalRouting.MappedRevision }.ToByteArray();
 
-    private IStoreGateway? _inner;
-
     /// <summary>Makes reads fail quickly during an outage, or null.</summary>
-    public OutageCircuitBreaker? Outage { get; init; }
+    private readonly OutageCircuitBreaker? _breaker =
+        cluster.HasMap && isUrgent == true ? new(() => cluster.ReadAssignmentAsync(CancellationToken.None)) : null;
 
-    /// <summary>Called when the cluster does not respond.</summary>
-    public Action? OnNoResponse { get; init; }
-
-    /// <summary>Rejects the responses of a cluster that was replaced while it was down, or null.</summary>
-    public ReplacementCheck? Replacement { get; init; }
+    private IStoreGateway? _inner;
 
     public ulong ClusterId => Inner.ClusterId;
 
     public ClusterEpoch? Epoch => _inner?.Epoch;
 
-    private IStoreGateway Inner => _inner ??= connect();
+    /// <summary>The underlying gateway. If connecting throws, the next request tries again.</summary>
+    private IStoreGateway Inner => _inner ??= Connect();
 
     public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
         SendAsync(command, consistency: null, cancellationToken);
 
     public Task<CommandResult> QueryAsync(StoreRequest query, Consistency consistency, CancellationToken cancellationToken) =>
-        SendAsync(hasMap ? AddRoutedFlag(query) : query, consistency, cancellationToken);
+        SendAsync(cluster.HasMap ? AddRoutedFlag(query) : query, consistency, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
         Inner.WatchAsync(watch, cancellationToken);
@@ -59,35 +57,44 @@ internal sealed class JournalClusterGateway(string name, bool hasMap, Func<IStor
     /// <summary>Sends a read with the given consistency, or a write if <paramref name="consistency"/> is null.</summary>
     private async Task<CommandResult> SendAsync(StoreRequest request, Consistency? consistency, CancellationToken cancellationToken)
     {
-        if (consistency is not null) Outage?.ThrowIfTripped();
+        if (consistency is not null) _breaker?.ThrowIfTripped();
         CommandResult result;
         try
         {
             var sending = consistency is { } wanted
                 ? Inner.QueryAsync(request, wanted, cancellationToken)
                 : Inner.ProposeAsync(request, cancellationToken);
-            result = await (consistency is not null && Outage is { } breaker ? breaker.WaitAsync(sending) : sending).AnyContext();
+            result = await (consistency is not null && _breaker is not null ? _breaker.WaitAsync(sending) : sending).AnyContext();
         }
-        catch (QuorumException e) when (hasMap)
+        catch (QuorumException e) when (cluster.HasMap)
         {
             var named = new QuorumException(e.Error, AddName(e.Message), e) { Cause = e.Cause };
-            Outage?.OnFailed(named);
-            if (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown) OnNoResponse?.Invoke();
+            _breaker?.OnFailed(named);
+            if (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown) router.ScheduleMapRefresh();
             throw named;
         }
 
-        if (result.IsSuccess && Replacement is { } check) await check.OnResponseAsync(isWrite: consistency is null).AnyContext();
+        // Rejects the responses of a cluster that was replaced while it was down.
+        if (result.IsSuccess && cluster.HasMap && isUrgent is not null)
+            await cluster.Replacement.OnResponseAsync(isWrite: consistency is null).AnyContext();
         if (result.Error is not { } error) return result;
         if (error.Contains(JournalRouting.MisroutedError))
         {
-            await onMisrouted().AnyContext();
+            // Adopts the cluster's map, or throws if this is the wrong cluster.
+            await router.VerifyAsync(cluster, CancellationToken.None).AnyContext();
             throw new StaleRouteException();
         }
 
         // Do not prefix this error, because the store recognizes a write that has taken effect by how its error begins.
-        var keepsText = !hasMap || error.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal);
+        var keepsText = !cluster.HasMap || error.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal);
         return keepsText ? result : result with { Error = AddName(error) };
     }
 
-    private string AddName(string error) => $"cluster '{name}': {error}";
+    private string AddName(string error) => $"cluster '{cluster.Name}': {error}";
+
+    private IStoreGateway Connect()
+    {
+        var (store, queue) = router.Connections.Get(cluster.MapEntry);
+        return (isUrgent is { } urgent ? queue.Open(store, urgent) : store).Gateway;
+    }
 }

@@ -85,12 +85,12 @@ internal sealed class JournalRouter
 
     /// <summary>
     /// Validates the preceding reads from a cluster. Throws unless it is the expected cluster and its map is not newer than
-    /// <paramref name="topology"/>. For a journal without a map, the cluster has already checked the reads itself.
+    /// <paramref name="topology"/>. The read bypasses the request queue unless a <paramref name="store"/> is given.
     /// </summary>
-    public async Task ConfirmAsync(JournalTopology topology, JournalClusterClient cluster, CancellationToken cancellationToken)
+    public async Task ConfirmAsync(
+        JournalTopology topology, JournalClusterClient cluster, CancellationToken cancellationToken, QuorumStore? store = null)
     {
-        if (!cluster.HasMap) return;
-        var found = await cluster.ReadAssignmentAsync(cancellationToken, cluster.UrgentStore).AnyContext();
+        var found = await cluster.ReadAssignmentAsync(cancellationToken, store).AnyContext();
         await ConfirmAsync(topology, cluster, found, cancellationToken).AnyContext();
     }
 
@@ -104,10 +104,12 @@ internal sealed class JournalRouter
 
     /// <summary>
     /// Reads a cluster's assignment, and adopts the cluster's map if that is newer. Throws if the cluster must not be used.
+    /// The read bypasses the request queue unless a <paramref name="store"/> is given.
     /// </summary>
-    public async Task<SliceAssignment?> VerifyAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
+    public async Task<SliceAssignment?> VerifyAsync(
+        JournalClusterClient cluster, CancellationToken cancellationToken, QuorumStore? store = null)
     {
-        var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
+        var found = await cluster.ReadAssignmentAsync(cancellationToken, store).AnyContext();
         return await VerifyAsync(cluster, found, cancellationToken).AnyContext();
     }
 
@@ -147,7 +149,7 @@ internal sealed class JournalRouter
     }
 
     /// <summary>
-    /// Like <see cref="VerifyAsync(JournalClusterClient, CancellationToken)"/>, but does not reject a restored or empty cluster.
+    /// Like <see cref="VerifyAsync(JournalClusterClient, CancellationToken, QuorumStore)"/>, but does not reject a restored or empty cluster.
     /// </summary>
     public async Task<SliceAssignment?> RefreshMapAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
@@ -191,7 +193,7 @@ internal sealed class JournalRouter
     }
 
     /// <summary>Creates the client for a cluster, which need not be in the map.</summary>
-    public JournalClusterClient Open(JournalCluster entry) => new(this, entry, hasMap: true, OnMisroutedAsync, ScheduleMapRefresh);
+    public JournalClusterClient Open(JournalCluster entry) => new(this, entry, hasMap: true);
 
     /// <summary>Replaces the cached map if <paramref name="map"/> is newer.</summary>
     public Task AdoptAsync(JournalMap map)
@@ -208,20 +210,17 @@ internal sealed class JournalRouter
         return previous?.MarkOutdatedAsync() ?? Task.CompletedTask;
     }
 
-    private Task<SliceAssignment?> OnMisroutedAsync(JournalClusterClient cluster) => VerifyAsync(cluster, CancellationToken.None);
-
     /// <summary>
     /// Creates the topology of a journal on a single cluster: no map, and one client whose cluster has no ID (zero) and no recorded
     /// endpoints.
     /// </summary>
-    private JournalTopology CreateSingleClusterTopology() =>
-        new(null, [new(this, new(0, JournalMap.FirstClusterName, ""), hasMap: false, OnMisroutedAsync, ScheduleMapRefresh)]);
+    private JournalTopology CreateSingleClusterTopology() => new(null, [new(this, new(0, JournalMap.FirstClusterName, ""), hasMap: false)]);
 
     /// <summary>
     /// Polls all clusters for a newer map in the background, unless a poll is already running. A failing cluster may have moved to other
     /// endpoints.
     /// </summary>
-    private void ScheduleMapRefresh()
+    public void ScheduleMapRefresh()
     {
         if (_topology is not { Map: not null } topology || Interlocked.Exchange(ref _isRefreshingMap, true)) return;
         _ = Scheduler.Run(async () =>

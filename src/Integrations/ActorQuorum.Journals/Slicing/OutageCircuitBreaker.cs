@@ -80,7 +80,7 @@ internal sealed class OutageCircuitBreaker(Func<Task> probe)
                 var probing = probe();
                 await probing.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
                 if (probing.Exception?.InnerException is not QuorumException failure || !IsOutage(failure)) return;
-                await Task.Delay(_backoff.Next(), Scheduler.Time).AnyContext();
+                await _backoff.DelayAsync().AnyContext();
             }
             while (_wasReadAttempted);
         }

@@ -74,7 +74,7 @@ internal sealed class SnapshotDeleter(MultiClusterSnapshots snapshots, string pe
 
         // If the surviving snapshot is in this cluster, make each delete conditional on it. Otherwise check beforehand that it exists.
         var condition = surviving?.IsIn(cluster) == true
-            ? Txn.CreatedAt(cluster.Keys.Snapshot(_id, surviving.SequenceNr), surviving.CreatedAt)
+            ? StoreCondition.CreatedAt(cluster.Keys.Snapshot(_id, surviving.SequenceNr), surviving.CreatedAt)
             : null;
         if (surviving is not null && condition is null) await surviving.RequireAsync(_id, cancellationToken).AnyContext();
         var hasOwnPrefix = actor?.Journal is { } journal && journal.Keys.Prefix != cluster.Keys.Prefix;

@@ -82,11 +82,16 @@ internal sealed class SnapshotSaver(MultiClusterSnapshots snapshots)
         // An ID without events has no record to compare, so require the actor's previous snapshot instead, if that is in this cluster.
         if (record.Head == 0)
             return previous?.IsIn(cluster) == true
-                ? [Txn.CreatedAt(cluster.Keys.Snapshot(id, previous.SequenceNr), previous.CreatedAt)]
+                ? [StoreCondition.CreatedAt(cluster.Keys.Snapshot(id, previous.SequenceNr), previous.CreatedAt)]
                 : [];
 
         // A record that is being erased compares above every sequence number, so the upper bound excludes it.
-        return [Txn.CreatedAt(head, record.CreatedAt), Txn.HasHeadAtLeast(head, record.Head), Txn.HasHeadAtMost(head, long.MaxValue - 1)];
+        return
+        [
+            StoreCondition.CreatedAt(head, record.CreatedAt),
+            Txn.HasHeadAtLeast(head, record.Head),
+            Txn.HasHeadAtMost(head, long.MaxValue - 1),
+        ];
     }
 
     /// <summary>

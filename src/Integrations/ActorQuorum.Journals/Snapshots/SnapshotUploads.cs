@@ -43,7 +43,7 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
             var chunk = remaining[..Math.Min(chunkBytes, remaining.Length)];
             var txn = new TxnRequest
             {
-                Compare = { Txn.ModifiedAt(key, revision), conditions },
+                Compare = { StoreCondition.ModifiedAt(key, revision), conditions },
                 Success = { Txn.Put(key, value), Txn.Put(keys.Chunk(upload, number), Txn.Wrap(chunk)) },
             };
             var committed = await store.CommitAsync(txn, cancellationToken).AnyContext();
@@ -108,7 +108,7 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
     {
         var txn = new TxnRequest
         {
-            Compare = { Txn.ModifiedAt(marker.Key, marker.ModRevision) },
+            Compare = { StoreCondition.ModifiedAt(marker.Key, marker.ModRevision) },
             Success = { Txn.Delete(marker.Key), Txn.Delete(keys.Chunks(new PackedReader(marker).Id())) },
         };
         await store.CommitAsync(txn, cancellationToken).AnyContext();

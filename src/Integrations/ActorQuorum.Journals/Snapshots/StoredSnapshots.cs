@@ -43,7 +43,7 @@ internal sealed class StoredSnapshots(JournalClusterClient cluster, int chunkByt
         try
         {
             var markerRevision = await Uploads.WriteAsync(id, upload, bytes, isMember, cancellationToken).AnyContext();
-            txn.Compare.Add(Txn.ModifiedAt(_keys.Upload(id), markerRevision));
+            txn.Compare.Add(StoreCondition.ModifiedAt(_keys.Upload(id), markerRevision));
             txn.Success.Add(Txn.Delete(_keys.Upload(id)));
             var manifest = snapshot with { Payload = snapshot.Payload with { Bytes = [] }, Upload = upload, ChunkedBytes = bytes.Length };
             createdAt = await TryPublishAsync(txn, id, sequenceNr, manifest, check, cancellationToken).AnyContext();
@@ -103,7 +103,7 @@ internal sealed class StoredSnapshots(JournalClusterClient cluster, int chunkByt
     public async Task<bool> TryDeleteAsync(KeyName id, ListedSnapshot listed, Compare? condition, CancellationToken cancellationToken)
     {
         var key = _keys.Snapshot(id, listed.SequenceNr);
-        var txn = new TxnRequest { Compare = { Txn.ModifiedAt(key, listed.ModifiedAt) }, Success = { Txn.Delete(key) } };
+        var txn = new TxnRequest { Compare = { StoreCondition.ModifiedAt(key, listed.ModifiedAt) }, Success = { Txn.Delete(key) } };
         if (condition is not null) txn.Compare.Add(condition);
         if (listed.Manifest.Upload is { } upload) txn.Success.Add(Txn.Delete(_keys.Chunks(upload)));
         return (await cluster.Store.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded;
@@ -127,7 +127,7 @@ internal sealed class StoredSnapshots(JournalClusterClient cluster, int chunkByt
         async Task<long?> TryCommitAsync(KeyValue? replaced)
         {
             var txn = new TxnRequest { Compare = { steps.Compare }, Success = { steps.Success } };
-            txn.Compare.Add(Txn.ModifiedAt(key, replaced?.ModRevision ?? 0));
+            txn.Compare.Add(StoreCondition.ModifiedAt(key, replaced?.ModRevision ?? 0));
             if (replaced is not null && SnapshotManifest.Decode(replaced).Upload is { } upload)
                 txn.Success.Add(Txn.Delete(_keys.Chunks(upload)));
             var (response, revision) = await cluster.Store.CommitAsync(txn, cancellationToken).AnyContext();

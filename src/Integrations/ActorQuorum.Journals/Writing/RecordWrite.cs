@@ -23,8 +23,6 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
 
     public CancellationToken CancellationToken => cancellationToken;
 
-    public int EventCount => _events.Count;
-
     public int TagCount => _tags?.Count ?? 0;
 
     /// <summary>The number of keys that this write stores.</summary>

@@ -57,7 +57,8 @@ internal sealed class PlantedId(FakeJournal site, Random random)
         if (earlierHead > 0) listed.Number(earlierHead);
         site[cluster].Put(Keys.Id(Name), listed.Written);
         foreach (var number in numbers)
-            site[cluster].Put(Keys.Record(Name, number), new EventRecord(0, "", [ListActor.ToEvent(number, number, writer)]).Encode().Span);
+            site[cluster].Put(
+                Keys.Record(Name, number), new EventRecord(0, "", [ListActor.ToEvent(number, number, writer)]).WriteTo(new()).Written);
         Change(cluster, record => record with { Head = numbers[^1], Writer = GetMark(writer) });
     }
 

@@ -64,7 +64,7 @@ internal sealed class AppendLimitProperties(Random random)
         foreach (var serial in serials)
         {
             var skipped = serial == late ? random.Pick(1, 2, 1000) : 0;
-            var record = new EventRecord(0, "", [ListActor.ToEvent(skipped + 1, serial, "writer")]).Encode();
+            var record = new EventRecord(0, "", [ListActor.ToEvent(skipped + 1, serial, "writer")]).WriteTo(new()).ToValue();
             AppendBatch.Write(request, KeyName.Of($"{serial}"), skipped + known, skipped + 1, serial == tagged ? tags : [], record.Span);
             if (form == FeatureLevel.IdRecords) AppendBatch.WriteFingerprints(request, writer: 1, knownWriter: null);
         }

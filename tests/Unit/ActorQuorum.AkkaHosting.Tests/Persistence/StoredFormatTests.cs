@@ -104,7 +104,7 @@ public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared
         if (entry.Key.Span[Plugins.Root.Length] != 'e') return entry.Value;
         var record = EventRecord.Decode(entry.ToMessage());
         var events = record.Events.Select((next, i) => next with { Timestamp = 300 + i });
-        return (record with { Epoch = 0, Events = [.. events] }).Encode().Memory;
+        return (record with { Epoch = 0, Events = [.. events] }).WriteTo(new()).ToValue().Memory;
     }
 
     private byte[] GetKey(char kind, string rest) => [.. Encoding.UTF8.GetBytes(Plugins.Root + kind), .. Parse(rest)];

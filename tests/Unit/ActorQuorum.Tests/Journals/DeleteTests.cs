@@ -31,7 +31,7 @@ public sealed class DeleteTests
 
         await DeleteAsync(_fixture, to);
 
-        ReadRecord().Value.ShouldBe((whole with { Events = [.. whole.Events.Skip(to)] }).Encode());
+        ReadRecord().Value.ShouldBe((whole with { Events = [.. whole.Events.Skip(to)] }).WriteTo(new()).ToValue());
         (await _fixture.ReadAsync()).Select(found => found.Offset).ShouldBe(offsets.Skip(to));
         CountKeys('t').ShouldBe(to < 2 ? 2 : 1);
 

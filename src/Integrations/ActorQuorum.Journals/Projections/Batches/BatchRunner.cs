@@ -74,11 +74,11 @@ internal sealed class BatchRunner(ProjectionSettings projection, SliceRange slic
     private async Task<bool> TryCommitAsync(
         List<FoundEvent> events, bool isReplay, IWorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
     {
-        var startedAt = Scheduler.Time.GetTimestamp();
+        var startedAt = MonotonicTimestamp.Now;
         var backoff = Backoff.Quick();
         var isHandled = false;
         var mustSplit = false;
-        for (var attempt = 1; attempt <= 2 || Scheduler.Time.GetElapsedTime(startedAt) < s_conflictRetryTimeout; attempt++)
+        for (var attempt = 1; attempt <= 2 || startedAt.Elapsed < s_conflictRetryTimeout; attempt++)
         {
             try
             {
@@ -97,7 +97,7 @@ internal sealed class BatchRunner(ProjectionSettings projection, SliceRange slic
                 throw;
             }
 
-            await Task.Delay(backoff.Next(), Scheduler.Time, abort).AnyContext();
+            await backoff.DelayAsync(abort).AnyContext();
         }
 
         Shrink(events);

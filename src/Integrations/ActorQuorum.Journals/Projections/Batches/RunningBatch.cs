@@ -34,11 +34,11 @@ internal sealed class RunningBatch(ProjectionSettings projection)
     /// </summary>
     private readonly Dictionary<(string Id, long Offset), (JournalClusterClient Cluster, bool IsCommitted)> _erased = [];
     private List<FoundEvent> _events = [];
-    private long _startedAt;
+    private MonotonicTimestamp _startedAt;
 
     public ProjectionSettings Projection => projection;
 
-    private bool MayBeBlocked => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _startedAt)) >= s_blockedAfter;
+    private bool MayBeBlocked => _startedAt.Elapsed >= s_blockedAfter;
 
     /// <summary>Returns the batches of a projection in this process that may be awaiting an erasure.</summary>
     public static IEnumerable<RunningBatch> FindBlocked(JournalRouter journal, string name) =>
@@ -50,7 +50,7 @@ internal sealed class RunningBatch(ProjectionSettings projection)
         lock (_gate)
         {
             _events = events;
-            _startedAt = Scheduler.Time.GetTimestamp();
+            _startedAt.SetToNow();
         }
 
         s_running.GetOrCreateValue(projection.Journal)[this] = projection.Name;

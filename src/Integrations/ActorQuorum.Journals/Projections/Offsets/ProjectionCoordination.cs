@@ -167,9 +167,7 @@ internal sealed class ProjectionCoordination
     {
         var request = StoreReader.Request(StoreRange.Between($"{prefix}offsets/", $"{prefix}source\0").Interval, limit: 0);
         var (found, revision) = await store.RangeAsync(request, stop).AnyContext();
-        var entries = found.Kvs.Select(entry =>
-            new StoreEntry(
-                entry.Key.Memory, entry.Value.Memory, entry.CreateRevision, entry.ModRevision, entry.Version) { Lease = entry.Lease });
+        var entries = found.Kvs.Select(entry => entry.ToEntry());
         return new(store, prefix, [.. entries], revision) { RaftClusterId = (long)(found.Header?.ClusterId ?? store.Gateway.ClusterId) };
     }
 

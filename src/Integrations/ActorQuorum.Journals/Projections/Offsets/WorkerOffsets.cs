@@ -16,26 +16,16 @@ namespace ActorQuorum.Journals.Projections;
 /// those slices. Each commit is a compare-and-swap on the worker's key, so the next commit of an earlier worker fails, even if the number
 /// of workers has changed.</para>
 /// </remarks>
-internal sealed class WorkerOffsets : IWorkerOffsets
+internal sealed class WorkerOffsets(QuorumStore store, string key, long claimRevision, List<JournalPosition> claimed) : IWorkerOffsets
 {
     /// <summary>The number of keys that one transaction merges, which is below the limit of 128 conditions.</summary>
     private const int KeysPerStep = 100;
 
     private const string RepairAdvice = "Set a position with `aq journal projections`.";
 
-    private readonly QuorumStore _store;
-    private readonly string _key;
-    private long _revision;
+    private long _revision = claimRevision;
 
-    private WorkerOffsets(QuorumStore store, string key, long revision, List<JournalPosition> positions)
-    {
-        _store = store;
-        _key = key;
-        _revision = revision;
-        Positions = positions;
-    }
-
-    public List<JournalPosition> Positions { get; private set; }
+    public List<JournalPosition> Positions { get; private set; } = claimed;
 
     /// <summary>Whether any slice of the projection had an offset when this worker claimed its own.</summary>
     public bool HasAnyProgress { get; private init; }
@@ -77,7 +67,7 @@ internal sealed class WorkerOffsets : IWorkerOffsets
                 };
             }
 
-            if (!isStored) await Task.Delay(backoff.Next(), Scheduler.Time, cancellationToken).AnyContext();
+            if (!isStored) await backoff.DelayAsync(cancellationToken).AnyContext();
         }
     }
 
@@ -110,11 +100,11 @@ internal sealed class WorkerOffsets : IWorkerOffsets
     public async Task<bool> TryCommitAsync(StoreTransaction writes, List<JournalPosition> positions, CancellationToken cancellationToken)
     {
         positions = positions.Merge();
-        writes.WhenUnchanged(_key, _revision).Put(_key, string.Join(' ', positions));
-        var (isStored, revision) = await _store.CommitAsync(writes, cancellationToken).AnyContext();
+        writes.WhenUnchanged(key, _revision).Put(key, string.Join(' ', positions));
+        var (isStored, revision) = await store.CommitAsync(writes, cancellationToken).AnyContext();
         if (!isStored)
         {
-            var entry = await _store.GetAsync(_key, cancellationToken: cancellationToken).AnyContext();
+            var entry = await store.GetAsync(key, cancellationToken: cancellationToken).AnyContext();
             return entry?.ModRevision == _revision ? false : throw new WorkerReplacedException();
         }
 

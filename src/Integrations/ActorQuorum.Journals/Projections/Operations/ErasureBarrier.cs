@@ -29,7 +29,7 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly KeyName _id = KeyName.Of(persistenceId);
-    private readonly long _startedAt = Scheduler.Time.GetTimestamp();
+    private readonly MonotonicTimestamp _startedAt = MonotonicTimestamp.Now;
 
     /// <summary>
     /// The running batch of the projection handler that has called this erasure, or null. Waiting for that projection would deadlock.
@@ -61,7 +61,7 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
         var awaited = projections.Where(projection => projection.Last > 0 && projection.Stored.Name != _callingBatch?.Projection.Name);
         foreach (var (listed, last) in awaited)
         {
-            while (Scheduler.Time.GetElapsedTime(_startedAt) < s_maxWait)
+            while (_startedAt.Elapsed < s_maxWait)
             {
                 var registration = await ProjectionRegistration.ReadAsync(cluster, listed.Name, stop).AnyContext();
                 var progress = await ProjectionProgress.ReadAsync(router, registration, stop).AnyContext();
@@ -91,14 +91,14 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     /// <summary>Gives the running projections another 15 seconds to pass their notices in the ID's owner.</summary>
     public async Task WaitForNoticesAsync(JournalClusterClient owner, CancellationToken stop)
     {
-        var startedAt = Scheduler.Time.GetTimestamp();
+        var startedAt = MonotonicTimestamp.Now;
         foreach (var listed in await ProjectionRegistration.ListAsync(owner, stop).AnyContext())
         {
             while (await new RetainedEvents(owner, listed.Name).FindLastAsync(_id, stop, SlotKeys.NoticeLetter).AnyContext() != 0)
             {
                 var canPass = listed.StopReason == StopReason.None && listed.Name != _callingBatch?.Projection.Name
                     && (await ProjectionProgress.ReadAsync(router, listed, stop).AnyContext()).IsRunning;
-                if (!canPass || Scheduler.Time.GetElapsedTime(startedAt) >= s_maxWait)
+                if (!canPass || startedAt.Elapsed >= s_maxWait)
                 {
                     Pending.Add(listed.Name);
                     break;

@@ -80,7 +80,7 @@ internal sealed class ImportGuard(JournalRouter router, ProjectionsOnImport choi
                 + $"{string.Join(", ", undecided)}. {remedy}");
         }
 
-        foreach (var name in Stopped) await _admin.StopForImportAsync(name, cancellationToken).AnyContext();
+        foreach (var name in Stopped) await _admin.StopAsync(name, cancellationToken, StopReason.AfterImport).AnyContext();
         foreach (var name in Incomplete)
             await _admin.AddDefectAsync(name, ReadModelDefects.LacksDeletedEvents, cancellationToken).AnyContext();
     }

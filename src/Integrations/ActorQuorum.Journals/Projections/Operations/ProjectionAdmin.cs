@@ -57,8 +57,19 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     /// <summary>
     /// Asks the application to stop a projection. It confirms the stop by setting <see cref="ProjectionRegistration.IsIdle"/>.
     /// </summary>
-    public Task StopAsync(string name, CancellationToken cancellationToken) =>
-        ChangeAsync(name, (registration, _) => Stop(registration, StopReason.ByOperator), cancellationToken);
+    /// <remarks>
+    /// A more serious reason (a higher <see cref="StopReason"/> value) is kept, so that an operator's stop does not hide it. A first stop
+    /// clears <c>IsIdle</c>, so that the application must confirm it.
+    /// </remarks>
+    public Task StopAsync(string name, CancellationToken cancellationToken, StopReason reason = StopReason.ByOperator) => ChangeAsync(
+        name,
+        (registration, _) => registration with
+        {
+            StopReason = reason > registration.StopReason ? reason : registration.StopReason,
+            IsIdle = registration.IsIdle && registration.StopReason != StopReason.None,
+            Problem = "",
+        },
+        cancellationToken);
 
     /// <summary>Asks the application to resume a projection, optionally from another position.</summary>
     /// <param name="name">The projection's name.</param>
@@ -159,23 +170,8 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         };
     }
 
-    /// <summary>Stops a projection because an import may repeat events that it has handled.</summary>
-    public Task StopForImportAsync(string name, CancellationToken cancellationToken) =>
-        ChangeAsync(name, (registration, _) => Stop(registration, StopReason.AfterImport), cancellationToken);
-
     public Task AddDefectAsync(string name, ReadModelDefects defect, CancellationToken cancellationToken) =>
         ChangeAsync(name, (registration, _) => registration with { Defects = registration.Defects | defect }, cancellationToken);
-
-    /// <summary>
-    /// Marks a registration as stopped. A more serious reason (a higher <see cref="StopReason"/> value) is kept, so that an operator's stop
-    /// does not hide it. A first stop clears <c>IsIdle</c>, so that the application must confirm it.
-    /// </summary>
-    private static ProjectionRegistration Stop(ProjectionRegistration registration, StopReason reason) => registration with
-    {
-        StopReason = reason > registration.StopReason ? reason : registration.StopReason,
-        IsIdle = registration.IsIdle && registration.StopReason != StopReason.None,
-        Problem = "",
-    };
 
     private async Task RequireIssuedAsync(JournalPosition target, CancellationToken cancellationToken)
     {

@@ -50,7 +50,7 @@ internal sealed class ProjectionWait(JournalRouter router, string name, string p
             var backoff = new Backoff(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(100));
             while (registration.Subscription.Needs(_id, last.Offset))
             {
-                await Task.Delay(backoff.Next(), Scheduler.Time, stop).AnyContext();
+                await backoff.DelayAsync(stop).AnyContext();
                 registration = await ReadAsync(cluster, stop).AnyContext();
             }
         }
@@ -66,7 +66,7 @@ internal sealed class ProjectionWait(JournalRouter router, string name, string p
         while (!registration.IsActive)
         {
             _isUnregistered = true;
-            await Task.Delay(backoff.Next(), Scheduler.Time, stop).AnyContext();
+            await backoff.DelayAsync(stop).AnyContext();
             registration = await ProjectionRegistration.ReadAsync(cluster, name, stop).AnyContext();
         }
 

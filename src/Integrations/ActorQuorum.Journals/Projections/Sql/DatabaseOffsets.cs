@@ -21,31 +21,20 @@ namespace ActorQuorum.Journals.Projections;
 /// </list>
 /// An idle worker also compares its rows now and then, because it has no commit that would reveal a restore.
 /// </remarks>
-internal sealed class DatabaseOffsets : IWorkerOffsets
+internal sealed class DatabaseOffsets(OffsetTable table, WorkerOffsets copy, CopiedOffsets record, List<OffsetRow> claimed)
+    : IWorkerOffsets
 {
     public static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>How far the copy may lag while the worker is busy. Copying each batch would add a replicated write to it.</summary>
     private static readonly TimeSpan s_copyPeriod = TimeSpan.FromMilliseconds(100);
 
-    private readonly OffsetTable _table;
-    private readonly WorkerOffsets _copy;
-    private readonly CopiedOffsets _record;
-    private readonly long _owner;
+    private readonly long _owner = claimed[0].Owner;
     private List<JournalPosition>? _copied;
-    private long _copiedAt;
-    private long _checkedAt = Scheduler.Time.GetTimestamp();
+    private MonotonicTimestamp _copiedAt;
+    private MonotonicTimestamp _checkedAt = MonotonicTimestamp.Now;
 
-    private DatabaseOffsets(OffsetTable table, WorkerOffsets copy, CopiedOffsets record, List<OffsetRow> rows)
-    {
-        _record = record;
-        _table = table;
-        _copy = copy;
-        _owner = rows[0].Owner;
-        Positions = rows.ConvertAll(row => row.Position);
-    }
-
-    public List<JournalPosition> Positions { get; private set; }
+    public List<JournalPosition> Positions { get; private set; } = claimed.ConvertAll(row => row.Position);
 
     /// <summary>Claims the rows for the slices of <paramref name="copy"/>.</summary>
     /// <param name="projection">The projection.</param>
@@ -106,22 +95,22 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
         Func<StoreTransaction, DbTransaction?, Task<bool>> work, List<JournalPosition> positions, CancellationToken cancellationToken)
     {
         // Copy before the batch, so that a failure of the copy is never mistaken for a failure of a committed batch.
-        if (Scheduler.Time.GetElapsedTime(_copiedAt) >= s_copyPeriod) await CopyAsync(cancellationToken).AnyContext();
+        if (_copiedAt.Elapsed >= s_copyPeriod) await CopyAsync(cancellationToken).AnyContext();
         positions = positions.Merge();
-        var commit = _table.TryReplaceAsync(ToRows(Positions), ToRows(positions), sql => work(new(), sql), cancellationToken);
+        var commit = table.TryReplaceAsync(ToRows(Positions), ToRows(positions), sql => work(new(), sql), cancellationToken);
         if (!await commit.AnyContext()) return false;
         Positions = positions;
-        _checkedAt = Scheduler.Time.GetTimestamp();
+        _checkedAt.SetToNow();
         return true;
     }
 
     public async Task OnIdleAsync(CancellationToken cancellationToken)
     {
         await CopyAsync(cancellationToken).AnyContext();
-        if (Scheduler.Time.GetElapsedTime(_checkedAt) < CheckPeriod / 2) return;
-        var owned = (await _table.ReadAsync(cancellationToken).AnyContext()).Where(row => row.Owner == _owner);
+        if (_checkedAt.Elapsed < CheckPeriod / 2) return;
+        var owned = (await table.ReadAsync(cancellationToken).AnyContext()).Where(row => row.Owner == _owner);
         if (string.Join(' ', owned.Select(row => row.Position)) != string.Join(' ', Positions)) throw new WorkerReplacedException();
-        _checkedAt = Scheduler.Time.GetTimestamp();
+        _checkedAt.SetToNow();
     }
 
     /// <summary>
@@ -195,9 +184,9 @@ internal sealed class DatabaseOffsets : IWorkerOffsets
     private async Task CopyAsync(CancellationToken cancellationToken)
     {
         if (_copied == Positions) return;
-        await _copy.TryCommitAsync(_record.Record(Positions), Positions, cancellationToken).AnyContext();
+        await copy.TryCommitAsync(record.Record(Positions), Positions, cancellationToken).AnyContext();
         _copied = Positions;
-        _copiedAt = Scheduler.Time.GetTimestamp();
+        _copiedAt.SetToNow();
     }
 
     /// <summary>The offset to which a restore of the database has returned some slices in one cluster.</summary>

@@ -66,8 +66,7 @@ internal sealed class ProjectionStatus(ProjectionSettings projection, Projection
 
     private bool HasResumeRequest => Registrations.Any(registration => registration.HasResumeRequest);
 
-    private TimeSpan TimeWithoutWorker =>
-        _lastObservation?.UnclaimedSince is { } since ? Scheduler.Time.GetElapsedTime(since) : TimeSpan.Zero;
+    private TimeSpan TimeWithoutWorker => _lastObservation?.UnclaimedSince?.Elapsed ?? TimeSpan.Zero;
 
     /// <summary>Called when a watch reports a change of the coordination keys, which the process then reads again.</summary>
     public void OnChangeSeen() => Interlocked.CompareExchange(ref _unreadChangeAt, Scheduler.Time.GetTimestamp(), 0);
@@ -81,9 +80,9 @@ internal sealed class ProjectionStatus(ProjectionSettings projection, Projection
         while (Pollers.Count < clusterCount) Pollers = [.. Pollers, new(projection, clusterIndex: Pollers.Count)];
 
         var claimedSlices = coordination.Claims.SelectMany(claim => claim.Slices).Sum(slices => slices.Last - slices.First + 1);
-        long? unclaimedSince = null;
+        MonotonicTimestamp? unclaimedSince = null;
         if (claimedSlices < SliceRange.Count && coordination.AllProcessesHaveClaims)
-            unclaimedSince = _lastObservation?.UnclaimedSince ?? Scheduler.Time.GetTimestamp();
+            unclaimedSince = _lastObservation?.UnclaimedSince ?? MonotonicTimestamp.Now;
         _lastObservation = new(coordination, unclaimedSince);
     }
 
@@ -232,5 +231,5 @@ internal sealed class ProjectionStatus(ProjectionSettings projection, Projection
     /// <param name="UnclaimedSince">
     /// The timestamp since which no process has claimed some of the slices, or null if all are claimed.
     /// </param>
-    private sealed record Observation(ProjectionCoordination Coordination, long? UnclaimedSince);
+    private sealed record Observation(ProjectionCoordination Coordination, MonotonicTimestamp? UnclaimedSince);
 }

@@ -26,7 +26,7 @@ internal sealed class ProjectionWorker(ProjectionSettings projection, string off
     /// <summary>The UTC ticks of the oldest unhandled event, or of the last start or failure. Zero if the worker has caught up.</summary>
     private long _behindSince = Scheduler.UtcNow.Ticks;
 
-    private long _progressedAt = Scheduler.Time.GetTimestamp();
+    private MonotonicTimestamp _progressedAt = MonotonicTimestamp.Now;
     private volatile bool _hasCaughtUp;
 
     /// <summary>The events that the handler is processing, for error messages.</summary>
@@ -54,8 +54,7 @@ internal sealed class ProjectionWorker(ProjectionSettings projection, string off
     }
 
     /// <summary>Whether the worker is still making progress through the backlog that existed when it started, as in a rebuild.</summary>
-    public bool IsCatchingUp =>
-        !_hasCaughtUp && Problem is null && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _progressedAt)) <= projection.MaxLag;
+    public bool IsCatchingUp => !_hasCaughtUp && Problem is null && _progressedAt.Elapsed <= projection.MaxLag;
 
     private BatchRunner Runner => field ??= new(projection, slices) { TimedOut = Report };
 
@@ -216,7 +215,7 @@ internal sealed class ProjectionWorker(ProjectionSettings projection, string off
             await Runner.Running.ResolveMarkersAsync(isDropping: false, abort).AnyContext();
             Problem = null;
             _backoff.Reset();
-            Volatile.Write(ref _progressedAt, Scheduler.Time.GetTimestamp());
+            _progressedAt.SetToNow();
         }
     }
 

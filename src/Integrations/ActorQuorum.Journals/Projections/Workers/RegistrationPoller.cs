@@ -18,7 +18,7 @@ internal sealed class RegistrationPoller(ProjectionSettings projection, int clus
     private static readonly TimeSpan s_pauseAfterRejection = TimeSpan.FromSeconds(10);
 
     private long _readAt;
-    private long? _rejectedAt;
+    private MonotonicTimestamp? _rejectedAt;
 
     private long _wokenAt;
     private bool _hasDeletedHashes;
@@ -36,7 +36,7 @@ internal sealed class RegistrationPoller(ProjectionSettings projection, int clus
     /// <summary>Starts a poll, unless one is running or the cluster has recently rejected the registration.</summary>
     public void Poll(ProjectionCoordination coordination, bool isReporter, CancellationToken stop)
     {
-        var wasRejected = _rejectedAt is { } time && Scheduler.Time.GetElapsedTime(time) < s_pauseAfterRejection;
+        var wasRejected = _rejectedAt?.Elapsed < s_pauseAfterRejection;
         if (CurrentPoll.IsCompleted && !wasRejected) CurrentPoll = RunAsync(coordination, isReporter, stop);
     }
 
@@ -65,7 +65,7 @@ internal sealed class RegistrationPoller(ProjectionSettings projection, int clus
         catch (Exception e) when (e is QuorumException or InvalidDataException or DbException or IOException)
         {
             var isMissing = Latest is { Exists: false };
-            if (isMissing && e is QuorumException { IsTemporary: false }) _rejectedAt = Scheduler.Time.GetTimestamp();
+            if (isMissing && e is QuorumException { IsTemporary: false }) _rejectedAt = MonotonicTimestamp.Now;
             var subject = e is DbException or IOException ? "Its database fails" : "Its journal fails";
             Problem = ProjectionProblem.From(isMissing ? "It can miss deleted events, as it is not registered" : subject, e);
         }

@@ -40,7 +40,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
         };
         var snapshot = new TxnRequest
         {
-            Compare = { Txn.ModifiedAt(keys.Snapshot(id, 2), 0) }, Success = { Txn.Put(keys.Snapshot(id, 2), ByteString.Empty) },
+            Compare = { StoreCondition.ModifiedAt(keys.Snapshot(id, 2), 0) }, Success = { Txn.Put(keys.Snapshot(id, 2), ByteString.Empty) },
         };
 
         Task[] requests =
