@@ -10,7 +10,7 @@ namespace ActorQuorum.DistributedLock;
 /// <param name="description">Names the lock in an error, such as <c>The semaphore exports</c>.</param>
 /// <param name="isStrict">See <see cref="QuorumDistributedLockProvider.IsStrict"/>.</param>
 /// <param name="tryAcquire">Acquires the lock, or returns null after the given timeout.</param>
-internal sealed class Acquisition(string description, bool isStrict, Func<TimeSpan, CancellationToken, Task<QuorumLock?>> tryAcquire)
+internal class Acquisition(string description, bool isStrict, Func<TimeSpan, CancellationToken, Task<QuorumLock?>> tryAcquire)
 {
     public Task<QuorumDistributedLockHandle?> TryAcquireHandleAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -27,10 +27,10 @@ internal sealed class Acquisition(string description, bool isStrict, Func<TimeSp
     public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
         AsInterfaceAsync(AcquireHandleAsync(timeout, cancellationToken)!)!;
 
-    public QuorumDistributedLockHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
+    public IDistributedSynchronizationHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
         Blocking.Run(() => TryAcquireHandleAsync(timeout, cancellationToken));
 
-    public QuorumDistributedLockHandle Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
+    public IDistributedSynchronizationHandle Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
         Blocking.Run(() => AcquireHandleAsync(timeout, cancellationToken));
 
     private static async ValueTask<IDistributedSynchronizationHandle?> AsInterfaceAsync(Task<QuorumDistributedLockHandle?> acquiring) =>

@@ -39,12 +39,12 @@ public sealed class QuorumDistributedLock : IDistributedLock
     /// <summary>The same as <see cref="AcquireAsync"/>, but blocks the thread.</summary>
     /// <inheritdoc cref="AcquireAsync"/>
     public QuorumDistributedLockHandle Acquire(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        _lock.Acquire(timeout, cancellationToken);
+        Blocking.Run(() => _lock.AcquireHandleAsync(timeout, cancellationToken));
 
     /// <summary>The same as <see cref="TryAcquireAsync"/>, but blocks the thread.</summary>
     /// <inheritdoc cref="TryAcquireAsync"/>
     public QuorumDistributedLockHandle? TryAcquire(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        _lock.TryAcquire(timeout, cancellationToken);
+        Blocking.Run(() => _lock.TryAcquireHandleAsync(timeout, cancellationToken));
 
     IDistributedSynchronizationHandle IDistributedLock.Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
         Acquire(timeout, cancellationToken);

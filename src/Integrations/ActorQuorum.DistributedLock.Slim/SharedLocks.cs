@@ -7,26 +7,14 @@ namespace ActorQuorum.DistributedLock;
 /// Implements the DistributedLock library's semaphore interface with a semaphore of <see cref="QuorumLocks"/>.
 /// <see cref="QuorumDistributedLockProvider"/> creates it.
 /// </summary>
-internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCount, bool isStrict) : IDistributedSemaphore
+internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCount, bool isStrict)
+    : Acquisition(
+        $"The semaphore {name}", isStrict, (wait, stop) => locks.TryAcquireSemaphoreAsync(LockName.ToValid(name), maxCount, wait, stop)),
+        IDistributedSemaphore
 {
-    private readonly Acquisition _slot = new(
-        $"The semaphore {name}", isStrict, (wait, stop) => locks.TryAcquireSemaphoreAsync(LockName.ToValid(name), maxCount, wait, stop));
+    public string Name { get; } = name;
 
-    public string Name => name;
-
-    public int MaxCount => maxCount;
-
-    public IDistributedSynchronizationHandle Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
-        _slot.Acquire(timeout, cancellationToken);
-
-    public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
-        _slot.AcquireAsync(timeout, cancellationToken);
-
-    public IDistributedSynchronizationHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
-        _slot.TryAcquire(timeout, cancellationToken);
-
-    public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        _slot.TryAcquireAsync(timeout, cancellationToken);
+    public int MaxCount { get; } = maxCount;
 }
 
 /// <summary>

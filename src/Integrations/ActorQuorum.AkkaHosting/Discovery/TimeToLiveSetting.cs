@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorQuorum.Stores;
 using Akka.Configuration;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
@@ -10,8 +11,6 @@ namespace ActorQuorum.AkkaHosting.Discovery;
 internal static class TimeToLiveSetting
 {
     private const string Name = "time-to-live";
-    private static readonly TimeSpan s_min = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan s_max = TimeSpan.FromDays(1);
 
     public static string ToHocon(TimeSpan value) => string.Create(CultureInfo.InvariantCulture, $"{Name} = {value.TotalMilliseconds:F0}ms");
 
@@ -25,7 +24,7 @@ internal static class TimeToLiveSetting
         try
         {
             var value = section.GetTimeSpan(Name);
-            if (value >= s_min && value <= s_max) return value;
+            if (value >= RenewedLease.MinTimeToLive && value <= RenewedLease.MaxTimeToLive) return value;
         }
         catch (Exception error) when (error is FormatException or OverflowException or ArgumentException)
         {

@@ -11,25 +11,17 @@ namespace ActorQuorum.AkkaHosting.Leases;
 internal sealed class SystemLocks : IExtension
 {
     private readonly ConcurrentDictionary<TimeSpan, Lazy<QuorumLocks>> _locks = new();
-    private readonly ActorSystem _system;
 
-    private SystemLocks(ActorSystem system)
-    {
-        _system = system;
-        _ = system.WhenTerminated.ContinueWith(_ => ReleaseAsync(), TaskScheduler.Default);
-    }
+    private SystemLocks(ActorSystem system) => _ = system.WhenTerminated.ContinueWith(_ => ReleaseAsync(), TaskScheduler.Default);
 
     /// <summary>Returns the shared locks for this time to live.</summary>
     /// <exception cref="InvalidOperationException">ActorQuorum is not configured for this actor system.</exception>
-    public static QuorumLocks GetOrCreate(ActorSystem system, TimeSpan timeToLive)
-    {
-        var extension = system.WithExtension<SystemLocks, Provider>();
-        return extension._locks.GetOrAdd(
+    public static QuorumLocks GetOrCreate(ActorSystem system, TimeSpan timeToLive) =>
+        system.WithExtension<SystemLocks, Provider>()._locks.GetOrAdd(
             timeToLive,
             static (time, system) =>
                 new(() => new(QuorumSetup.GetStore(system), QuorumSetup.GetLockOptions(system) with { TimeToLive = time })),
-            extension._system).Value;
-    }
+            system).Value;
 
     private async Task ReleaseAsync()
     {

@@ -9,25 +9,18 @@ namespace ActorQuorum.AkkaHosting.Singletons;
 /// singleton's location in the store, and buffers up to 1,000 messages while no singleton is running in the current term.
 /// </summary>
 #pragma warning disable CA1001 // Akka does not dispose actors. PostStop cancels the tasks, and the token source holds only memory.
-internal sealed class SingletonProxy : UntypedActor
+internal sealed class SingletonProxy(QuorumNode node, string name) : UntypedActor
 #pragma warning restore CA1001
 {
     private const int MaxBufferedMessages = 1000;
 
-    private readonly QuorumNode _node;
-    private readonly Bytes _key;
+    private readonly Bytes _key = SingletonLocation.GetKey(Context.System.Name, name);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Queue<(object Message, IActorRef Sender)> _buffer = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private SingletonLocation? _location;
     private NodeRole? _role;
     private IActorRef? _singleton;
-
-    public SingletonProxy(QuorumNode node, string name)
-    {
-        _node = node;
-        _key = SingletonLocation.GetKey(Context.System.Name, name);
-    }
 
     protected override void PreStart()
     {
@@ -83,7 +76,7 @@ internal sealed class SingletonProxy : UntypedActor
     {
         try
         {
-            await foreach (var role in _node.RoleChanges(_stopping.Token).ConfigureAwait(false)) self.Tell(new LeaderChanged(role));
+            await foreach (var role in node.RoleChanges(_stopping.Token).ConfigureAwait(false)) self.Tell(new LeaderChanged(role));
         }
         catch (OperationCanceledException)
         {
@@ -93,7 +86,7 @@ internal sealed class SingletonProxy : UntypedActor
 
     private async Task WatchLocationAsync(IActorRef self)
     {
-        var stream = new ListAndWatch(_node.Store, StoreRange.Of(_key).Interval)
+        var stream = new ListAndWatch(node.Store, StoreRange.Of(_key).Interval)
         {
             Consistency = Consistency.Serializable, RetriesRejections = true,
         };

@@ -28,7 +28,7 @@ internal sealed class KnownReplicas
 
     /// <summary>The prefixes of the services that keep their previous addresses.</summary>
     private HashSet<string> _retained = [];
-    private long? _graceStartedAt;
+    private MonotonicTimestamp? _graceStartedAt;
 
     /// <summary>Applies changes, and ends the grace period if it is over.</summary>
     /// <param name="state">The state of the copy before the changes.</param>
@@ -39,7 +39,7 @@ internal sealed class KnownReplicas
         lock (_gate)
         {
             // Revision zero means that the copy has not been loaded yet, which is no outage.
-            if (state is { Revision: > 0, IsCurrent: false }) _graceStartedAt = Scheduler.Time.GetTimestamp();
+            if (state is { Revision: > 0, IsCurrent: false }) _graceStartedAt = MonotonicTimestamp.Now;
             var affected = changes is { IsSnapshot: true } ? ClearRegistrations() : _retained;
             foreach (var (key, entry, _) in changes?.Changes ?? [])
             {
@@ -51,7 +51,7 @@ internal sealed class KnownReplicas
             }
 
             _retained = [];
-            var isInGrace = _graceStartedAt is { } time && Scheduler.Time.GetElapsedTime(time) < Grace;
+            var isInGrace = _graceStartedAt?.Elapsed < Grace;
             foreach (var prefix in affected)
             {
                 if (isInGrace && _services[prefix].Registrations.Count == 0) _retained.Add(prefix);

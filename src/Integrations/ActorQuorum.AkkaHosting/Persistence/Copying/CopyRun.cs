@@ -18,7 +18,8 @@ namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 /// <item>For each ID, copy the remaining events and the snapshots, repeat the source's deletions, and compare all events.</item>
 /// </list>
 /// </remarks>
-internal sealed class CopyRun
+internal sealed class CopyRun(
+    CopySystems systems, JournalCopyOptions options, CopyProgressTracker progress, CopyProjectionGuard projections, CancellationToken stop)
 {
     private const int ConcurrentIds = 4;
 
@@ -28,14 +29,9 @@ internal sealed class CopyRun
     /// </summary>
     private const string Placeholder = "This event stands for deleted ones.";
 
-    private readonly JournalCopyOptions _options;
-    private readonly CopyProgressTracker _progress;
-    private readonly CopyProjectionGuard _projections;
-    private readonly CopySide _from;
-    private readonly CopySide _to;
-    private readonly CopySource _source;
-    private readonly CopyVerifier _verifier;
-    private readonly ParallelOptions _parallel;
+    private readonly CopySide _from = new(systems, options.From, stop);
+    private readonly CopySide _to = new(systems, options.To, stop);
+    private readonly ParallelOptions _parallel = new() { MaxDegreeOfParallelism = ConcurrentIds, CancellationToken = stop };
 
     /// <summary>The highest sequence number of each persistence ID in the target, after which the copy continues.</summary>
     private readonly ConcurrentDictionary<string, long> _copied = new();
@@ -43,32 +39,22 @@ internal sealed class CopyRun
     /// <summary>The persistence IDs whose deleted events no copied snapshot replaces, unless the user has skipped those events.</summary>
     private readonly ConcurrentBag<string> _incomplete = [];
 
-    public CopyRun(
-        CopySystems systems, JournalCopyOptions options, CopyProgressTracker progress, CopyProjectionGuard projections,
-        CancellationToken stop)
-    {
-        _projections = projections;
-        _options = options;
-        _progress = progress;
-        _from = new(systems, options.From, stop);
-        _to = new(systems, options.To, stop);
-        _source = new(_from, [.. options.Skip?.Distinct() ?? []], systems);
-        _verifier = new(_from, _to, new(systems));
-        _parallel = new() { MaxDegreeOfParallelism = ConcurrentIds, CancellationToken = stop };
-    }
+    private CopySource Source => field ??= new(_from, [.. options.Skip?.Distinct() ?? []], systems);
+
+    private CopyVerifier Verifier => field ??= new(_from, _to, new(systems));
 
     public async Task<JournalCopyProgress> RunAsync()
     {
-        var preflight = new CopyPreflight(_options, _from, _to, _source);
+        var preflight = new CopyPreflight(options, _from, _to, Source);
         var ids = await preflight.ListIdsAsync().ConfigureAwait(false);
-        var skipped = await _source.FindSkippedAsync().ConfigureAwait(false);
-        _progress.Count(counts => counts with { PersistenceIds = ids.Count, Skipped = skipped.Count > 0 ? skipped : counts.Skipped });
-        if (!_options.AcceptedLosses.HasFlag(JournalCopyLosses.Tags)) await preflight.RequireTagsAsync(ids).ConfigureAwait(false);
+        var skipped = await Source.FindSkippedAsync().ConfigureAwait(false);
+        progress.Count(counts => counts with { PersistenceIds = ids.Count, Skipped = skipped.Count > 0 ? skipped : counts.Skipped });
+        if (!options.AcceptedLosses.HasFlag(JournalCopyLosses.Tags)) await preflight.RequireTagsAsync(ids).ConfigureAwait(false);
         await Parallel.ForEachAsync(ids, _parallel, (id, _) => FindStartAsync(id)).ConfigureAwait(false);
         await CopyInOrderAsync().ConfigureAwait(false);
         await Parallel.ForEachAsync(_copied.Keys, _parallel, (id, _) => CompleteAsync(id)).ConfigureAwait(false);
-        _progress.Count(counts => counts with { PersistenceIds = _copied.Count }, isLast: true);
-        if (_incomplete.IsEmpty || _options.AcceptedLosses.HasFlag(JournalCopyLosses.DeletedEvents)) return _progress.Counts;
+        progress.Count(counts => counts with { PersistenceIds = _copied.Count }, isLast: true);
+        if (_incomplete.IsEmpty || options.AcceptedLosses.HasFlag(JournalCopyLosses.DeletedEvents)) return progress.Counts;
         throw new InvalidDataException(
             $"No copied snapshot replaces the deleted events of {_incomplete.Count} of the persistence IDs, such as "
             + $"'{_incomplete.Min(StringComparer.Ordinal)}', so their actors would recover only part of their state. "
@@ -85,9 +71,9 @@ internal sealed class CopyRun
         var highest = _copied[id] = await _to.ReadHighestAsync(id).ConfigureAwait(false);
         if (highest == 0) return;
         if (highest > await _from.ReadHighestAsync(id).ConfigureAwait(false))
-            throw _verifier.Differs(id, $"only the target has event {highest}");
-        var expected = await _source.ReadAsync(id, highest, highest).ConfigureAwait(false);
-        if (expected.Count > 0) _verifier.Compare(id, expected, await _to.ReadAsync(id, highest, highest).ConfigureAwait(false));
+            throw Verifier.Differs(id, $"only the target has event {highest}");
+        var expected = await Source.ReadAsync(id, highest, highest).ConfigureAwait(false);
+        if (expected.Count > 0) Verifier.Compare(id, expected, await _to.ReadAsync(id, highest, highest).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -108,7 +94,7 @@ internal sealed class CopyRun
             {
                 var (id, (to, found)) = pair;
                 if (!_copied.ContainsKey(id)) await FindStartAsync(id).ConfigureAwait(false);
-                await foreach (var next in _source.ReadAllAsync(id, _copied[id] + 1, to).ConfigureAwait(false)) found.Enqueue(next);
+                await foreach (var next in Source.ReadAllAsync(id, _copied[id] + 1, to).ConfigureAwait(false)) found.Enqueue(next);
             }).ConfigureAwait(false);
 
             // The events were read per ID, so interleave them again in the query's order.
@@ -135,11 +121,11 @@ internal sealed class CopyRun
             foreach (var (id, copied) in _copied)
             {
                 var highest = await _from.ReadHighestAsync(id).ConfigureAwait(false);
-                await _source.ReadAllAsync(id, copied + 1, highest).CountAsync().ConfigureAwait(false);
+                await Source.ReadAllAsync(id, copied + 1, highest).CountAsync().ConfigureAwait(false);
             }
 
             throw new InvalidDataException(
-                $"{_options.From.ReadJournal} cannot list all events. If it fails at a skipped event, delete that event in the source, "
+                $"{options.From.ReadJournal} cannot list all events. If it fails at a skipped event, delete that event in the source, "
                 + $"or set From.ReadJournal to null, and accept the loss of the tags and of the order between IDs. {e.Message}",
                 e);
         }
@@ -149,19 +135,19 @@ internal sealed class CopyRun
     private async ValueTask CompleteAsync(string id)
     {
         var highest = await _from.ReadHighestAsync(id).ConfigureAwait(false);
-        while (_copied[id] < highest && await _source.ReadAsync(id, _copied[id] + 1, highest).ConfigureAwait(false) is { Count: > 0 } rest)
+        while (_copied[id] < highest && await Source.ReadAsync(id, _copied[id] + 1, highest).ConfigureAwait(false) is { Count: > 0 } rest)
             await WriteAsync(rest).ConfigureAwait(false);
-        var page = await _source.ReadAsync(id, 1, highest).ConfigureAwait(false);
+        var page = await Source.ReadAsync(id, 1, highest).ConfigureAwait(false);
 
         // If the source has no events left, write a placeholder to carry its highest sequence number over. It is deleted below.
         if (page.Count == 0 && _copied[id] < highest)
         {
-            await _projections.BeforeEventsAsync().ConfigureAwait(false);
-            await _projections.BeforeTruncatedIdAsync(id).ConfigureAwait(false);
+            await projections.BeforeEventsAsync().ConfigureAwait(false);
+            await projections.BeforeTruncatedIdAsync(id).ConfigureAwait(false);
             await _to.WriteAsync([new(new Persistent(Placeholder, highest, id, writerGuid: "copy"), [])], _copied).ConfigureAwait(false);
         }
 
-        var isLastEventSkipped = page.Count > 0 && _source.SkipsEvent(id, highest);
+        var isLastEventSkipped = page.Count > 0 && Source.SkipsEvent(id, highest);
         var newestSnapshot = await CopySnapshotsAsync(id).ConfigureAwait(false);
 
         // Everything before the source's first remaining event was deleted there.
@@ -172,17 +158,17 @@ internal sealed class CopyRun
         var firstUncovered = Math.Max(0, newestSnapshot) + 1;
         if (firstUncovered <= deletedTo)
         {
-            _progress.Count(counts => counts with { IncompleteIds = counts.IncompleteIds + 1 });
-            if (!_source.SkipsEvents(id, firstUncovered, deletedTo)) _incomplete.Add(id);
+            progress.Count(counts => counts with { IncompleteIds = counts.IncompleteIds + 1 });
+            if (!Source.SkipsEvents(id, firstUncovered, deletedTo)) _incomplete.Add(id);
         }
 
         // Verify all events, page by page. The first page has already been read.
         for (var from = 1L; from <= highest;)
         {
-            if (from > 1) page = await _source.ReadAsync(id, from, highest).ConfigureAwait(false);
+            if (from > 1) page = await Source.ReadAsync(id, from, highest).ConfigureAwait(false);
             var to = page is [.., var last] ? last.Event.SequenceNr : highest;
-            var changed = _verifier.Compare(id, page, await _to.ReadAsync(id, from, to).ConfigureAwait(false));
-            _progress.Count(counts => counts with
+            var changed = Verifier.Compare(id, page, await _to.ReadAsync(id, from, to).ConfigureAwait(false));
+            progress.Count(counts => counts with
             {
                 VerifiedEvents = counts.VerifiedEvents + page.Count, ChangedTimestamps = counts.ChangedTimestamps + changed,
                 TaggedEvents = counts.TaggedEvents + page.Count(copied => copied.Tags.Length > 0),
@@ -194,8 +180,8 @@ internal sealed class CopyRun
         var expected = isLastEventSkipped ? _copied[id] : highest;
         var stored = await _to.ReadHighestAsync(id).ConfigureAwait(false);
         if (stored != expected)
-            throw _verifier.Differs(id, $"the highest sequence number is {stored} instead of {expected}");
-        _progress.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
+            throw Verifier.Differs(id, $"the highest sequence number is {stored} instead of {expected}");
+        progress.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
     }
 
     /// <summary>
@@ -203,38 +189,38 @@ internal sealed class CopyRun
     /// </summary>
     private async Task<long> CopySnapshotsAsync(string id)
     {
-        for (var to = long.MaxValue; await _source.LoadAsync(id, to).ConfigureAwait(false) is { } snapshot; to--)
+        for (var to = long.MaxValue; await Source.LoadAsync(id, to).ConfigureAwait(false) is { } snapshot; to--)
         {
             to = snapshot.Metadata.SequenceNr;
             var stored = await _to.LoadAsync(id, to).ConfigureAwait(false);
-            if (!_verifier.IsCopy(snapshot, stored))
+            if (!Verifier.IsCopy(snapshot, stored))
             {
                 await _to.SaveAsync(snapshot).ConfigureAwait(false);
-                _progress.Count(counts => counts with { CopiedSnapshots = counts.CopiedSnapshots + 1 });
+                progress.Count(counts => counts with { CopiedSnapshots = counts.CopiedSnapshots + 1 });
                 stored = await _to.LoadAsync(id, to).ConfigureAwait(false);
-                if (!_verifier.IsCopy(snapshot, stored)) throw _verifier.Differs(id, $"snapshot {to} is not the same");
+                if (!Verifier.IsCopy(snapshot, stored)) throw Verifier.Differs(id, $"snapshot {to} is not the same");
             }
 
             if (stored!.Metadata.Timestamp != snapshot.Metadata.Timestamp)
-                _progress.Count(counts => counts with { ChangedTimestamps = counts.ChangedTimestamps + 1 });
+                progress.Count(counts => counts with { ChangedTimestamps = counts.ChangedTimestamps + 1 });
         }
 
         // Fail if the target has a newer snapshot than the source, because an actor would recover from it. It is not deleted, because it
         // may be the only copy.
-        var newest = (await _source.LoadAsync(id, long.MaxValue).ConfigureAwait(false))?.Metadata.SequenceNr ?? -1;
+        var newest = (await Source.LoadAsync(id, long.MaxValue).ConfigureAwait(false))?.Metadata.SequenceNr ?? -1;
         if (await _to.LoadAsync(id, long.MaxValue).ConfigureAwait(false) is { Metadata.SequenceNr: var last } && last > newest)
-            throw _verifier.Differs(id, $"only the target has snapshot {last}. Delete it there if the source has deleted it");
+            throw Verifier.Differs(id, $"only the target has snapshot {last}. Delete it there if the source has deleted it");
         return newest;
     }
 
     private async Task WriteAsync(List<CopiedEvent> events)
     {
-        if (events.Count > 0) await _projections.BeforeEventsAsync().ConfigureAwait(false);
+        if (events.Count > 0) await projections.BeforeEventsAsync().ConfigureAwait(false);
         foreach (var (first, _) in events.DistinctBy(pair => pair.Event.PersistenceId))
             if (first.SequenceNr > 1 && _copied[first.PersistenceId] == 0)
-                await _projections.BeforeTruncatedIdAsync(first.PersistenceId).ConfigureAwait(false);
+                await projections.BeforeTruncatedIdAsync(first.PersistenceId).ConfigureAwait(false);
         await _to.WriteAsync(events, _copied).ConfigureAwait(false);
         foreach (var (next, _) in events) _copied[next.PersistenceId] = next.SequenceNr;
-        _progress.Count(counts => counts with { CopiedEvents = counts.CopiedEvents + events.Count });
+        progress.Count(counts => counts with { CopiedEvents = counts.CopiedEvents + events.Count });
     }
 }

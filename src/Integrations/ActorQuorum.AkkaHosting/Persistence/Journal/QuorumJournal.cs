@@ -146,7 +146,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         // (long.MaxValue), or up to a number that the actor has legitimately skipped (see SequenceGaps).
         var mayBeAhead = _isImport || toSequenceNr == long.MaxValue;
         var requester = _requester;
-        var (router, writer) = _parts.Value;
+        var (router, writer, _) = _parts.Value;
         var actor = Incarnations.Find(requester, persistenceId) is { } known && known.Journal == router ? known : null;
         var connections = PluginConnections.Of(_system);
         var written = writer.WaitAsync(persistenceId);
@@ -247,7 +247,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         var router = PluginConnections.Of(_system).GetRouter(_settings.KeyPrefix);
         var writer = new JournalWriter(
             _system, router, new(router, _settings.Sharing), _settings.GetSize("max-write-size"), _settings.KeyPrefix.Length);
-        return new(router, writer) { CallTimeout = _settings.CallTimeout };
+        return new(router, writer, _settings.CallTimeout);
     }
 
     private sealed record Replay(Incarnation Actor)
@@ -255,8 +255,5 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         public IdRecovery? Recovery { get; set; }
     }
 
-    private sealed record Parts(JournalRouter Router, JournalWriter Writer)
-    {
-        public TimeSpan CallTimeout { get; init; }
-    }
+    private sealed record Parts(JournalRouter Router, JournalWriter Writer, TimeSpan CallTimeout);
 }
