@@ -149,7 +149,8 @@ internal sealed class JournalRouter
     }
 
     /// <summary>
-    /// Like <see cref="VerifyAsync(JournalClusterClient, CancellationToken, QuorumStore)"/>, but does not reject a restored or empty cluster.
+    /// Like <see cref="VerifyAsync(JournalClusterClient, CancellationToken, QuorumStore)"/>, but does not reject a restored or empty
+    /// cluster.
     /// </summary>
     public async Task<SliceAssignment?> RefreshMapAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
