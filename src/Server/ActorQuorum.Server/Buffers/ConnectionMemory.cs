@@ -84,8 +84,13 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
     /// budget.
     /// </summary>
     /// <returns>Null if the connection belongs to the application's own Kestrel.</returns>
-    public static IDisposable? Exempt(HttpContext call, long sizeBytes) =>
-        call.Features.Get<IMemoryPoolFeature>() is ConnectionMemory memory ? new Exemption(memory, (int)(sizeBytes / BlockBytes)) : null;
+    public static IDisposable? Exempt(HttpContext call, long sizeBytes)
+    {
+        if (call.Features.Get<IMemoryPoolFeature>() is not ConnectionMemory memory) return null;
+        var blocks = (int)(sizeBytes / BlockBytes);
+        memory.AdjustBlocks(-blocks);
+        return new Exemption(memory, blocks);
+    }
 
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
     {
@@ -158,17 +163,10 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
         }
     }
 
-    private sealed class Exemption : IDisposable
+    private sealed class Exemption(ConnectionMemory memory, int blocks) : IDisposable
     {
-        private readonly ConnectionMemory _memory;
-        private int _blocks;
+        private int _blocks = blocks;
 
-        public Exemption(ConnectionMemory memory, int blocks)
-        {
-            (_memory, _blocks) = (memory, blocks);
-            memory.AdjustBlocks(-blocks);
-        }
-
-        public void Dispose() => _memory.AdjustBlocks(Interlocked.Exchange(ref _blocks, 0));
+        public void Dispose() => memory.AdjustBlocks(Interlocked.Exchange(ref _blocks, 0));
     }
 }

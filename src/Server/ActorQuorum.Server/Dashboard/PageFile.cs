@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
-using System.IO.Compression;
 using System.Security.Cryptography;
+using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using Microsoft.AspNetCore.Http;
 
@@ -21,13 +21,13 @@ internal sealed class PageFile
     private const string ContentSecurityPolicy =
         "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; object-src 'none'";
 
-    private static readonly FrozenDictionary<string, string> s_types = new Dictionary<string, string>
+    private static readonly Dictionary<string, string> s_types = new()
     {
         [".html"] = "text/html; charset=utf-8",
         [".css"] = "text/css; charset=utf-8",
         [".js"] = "text/javascript; charset=utf-8",
         [".svg"] = "image/svg+xml",
-    }.ToFrozenDictionary(StringComparer.Ordinal);
+    };
 
     private static readonly Lazy<FrozenDictionary<string, PageFile>> s_files = new(ReadAll);
 
@@ -41,9 +41,7 @@ internal sealed class PageFile
         _type = s_types[Path.GetExtension(name)];
         _plain = content;
         _tag = $"\"{Convert.ToHexStringLower(SHA256.HashData(content).AsSpan(0, 8))}\"";
-        using var compressed = new MemoryStream();
-        using (var gzip = new GZipStream(compressed, CompressionLevel.SmallestSize)) gzip.Write(content);
-        _compressed = compressed.ToArray();
+        _compressed = LimitedGzip.Compress(content);
     }
 
     public static PageFile? Find(string path) => path == "/" ? s_files.Value["/index.html"] : s_files.Value.GetValueOrDefault(path);

@@ -76,9 +76,6 @@ internal sealed class HostedApi : IDisposable
         GatewayRoutes.Prefix + "{**path}", GatewayRoutes.LegacyPrefix + "{**path}",
     ];
 
-    /// <summary>The paths of the monitoring endpoints, such as <c>/health</c> and <c>/metrics</c>.</summary>
-    public static IEnumerable<string> PagePaths => MonitorPages.Paths;
-
     /// <exception cref="InvalidOperationException">No node is registered, or it has settings that need a standalone server.</exception>
     public static HostedApi GetOrCreate(IServiceProvider hostServices) => hostServices.GetService<LazyNodeStarter>() is { } start
         ? s_apis.GetValue(start, _ => new(hostServices, start.Options))

@@ -1,4 +1,5 @@
 using ActorQuorum.Server.Endpoints;
+using ActorQuorum.Server.Http;
 using Microsoft.AspNetCore.Routing;
 
 namespace Microsoft.AspNetCore.Builder;
@@ -30,7 +31,7 @@ public static class QuorumEndpointRouteBuilderExtensions
         var api = HostedApi.GetOrCreate(endpoints.ServiceProvider);
         var group = endpoints.MapGroup("");
         foreach (var path in HostedApi.ApiPaths) group.Map(path, api.HandleAsync).RejectUnlessAuthorized();
-        foreach (var path in HostedApi.PagePaths) group.Map(path, api.HandleAsync).WithOrder(PageOrder);
+        foreach (var path in MonitorPages.Paths) group.Map(path, api.HandleAsync).WithOrder(PageOrder);
         return group;
     }
 

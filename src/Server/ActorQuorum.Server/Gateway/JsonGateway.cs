@@ -234,7 +234,7 @@ internal sealed class JsonGateway(
     {
         var json = new MemoryStream();
         GatewayJson.Write(response, json);
-        return HttpReply.JsonBytes(json.GetBuffer().AsMemory(0, (int)json.Length));
+        return new(StatusCodes.Status200OK, HttpReply.Json, json.GetBuffer().AsMemory(0, (int)json.Length));
     }
 
     private static async Task<StatusCode> FailAsync(HttpContext context, Status status)

@@ -54,7 +54,7 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
         return Decompress(compressed, Stream.Null);
     }
 
-    private static byte[] Compress(byte[] text)
+    public static byte[] Compress(byte[] text)
     {
         var compressed = new MemoryStream();
         using (var gzip = new GZipStream(compressed, CompressionLevel.SmallestSize)) gzip.Write(text);

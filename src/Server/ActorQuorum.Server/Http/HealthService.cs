@@ -92,9 +92,7 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
     private async Task<(ServingStatus Status, string? Problem)> GetStatusAsync(string service, CancellationToken cancellationToken)
     {
         if (service is not ("" or Readiness or Liveness)) return (ServingStatus.ServiceUnknown, null);
-        var problem = service == Liveness
-            ? await probes.CheckAsync(HealthProbes.Liveness, cancellationToken)
-            : await probes.CheckAsync(HealthProbes.Readiness, cancellationToken);
+        var problem = await probes.CheckAsync(service == Liveness ? HealthProbes.Liveness : HealthProbes.Readiness, cancellationToken);
         return (problem is null ? ServingStatus.Serving : ServingStatus.NotServing, problem);
     }
 }

@@ -33,10 +33,6 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
 
     public static HttpReply Text(int status, string text) => new(status, PlainText, Encoding.UTF8.GetBytes(text));
 
-    public static HttpReply JsonText(int status, string json) => new(status, Json, Encoding.UTF8.GetBytes(json));
-
-    public static HttpReply JsonBytes(ReadOnlyMemory<byte> json) => new(StatusCodes.Status200OK, Json, json);
-
     /// <summary>The response for a failed call, with the same body and HTTP status as from etcd's gateway.</summary>
     public static HttpReply Failure(Status status, string? reason = null)
     {

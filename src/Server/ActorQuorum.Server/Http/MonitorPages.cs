@@ -90,7 +90,8 @@ internal sealed class MonitorPages(HealthProbes probes, MetricReader metrics, Ad
             StatusCodes.Status404NotFound,
             "This node serves metrics at another address: see server.admin-address in its configuration.\n"));
 
-    private Task<HttpReply> VersionAsync(HttpContext context) => Task.FromResult(HttpReply.JsonText(
+    private Task<HttpReply> VersionAsync(HttpContext context) => Task.FromResult(HttpReply.Text(
         StatusCodes.Status200OK,
-        $$"""{"etcdserver":"{{EtcdVersion.Api}}","etcdcluster":"{{EtcdVersion.Cluster}}","storage":"{{EtcdVersion.Cluster}}"}"""));
+        $$"""{"etcdserver":"{{EtcdVersion.Api}}","etcdcluster":"{{EtcdVersion.Cluster}}","storage":"{{EtcdVersion.Cluster}}"}""")
+        with { ContentType = HttpReply.Json });
 }

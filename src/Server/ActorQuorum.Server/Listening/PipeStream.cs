@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>Adapts a duplex pipe to the stream that <c>SslStream</c> requires.</summary>
+/// <summary>Adapts a duplex pipe to the stream that <c>SslStream</c> requires. That class reads and writes with memory buffers.</summary>
 internal sealed class PipeStream(IDuplexPipe pipe) : Stream
 {
     private readonly Stream _input = pipe.Input.AsStream(leaveOpen: true);
@@ -25,14 +25,8 @@ internal sealed class PipeStream(IDuplexPipe pipe) : Stream
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         _input.ReadAsync(buffer, cancellationToken);
 
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        _input.ReadAsync(buffer, offset, count, cancellationToken);
-
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
         _output.WriteAsync(buffer, cancellationToken);
-
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        _output.WriteAsync(buffer, offset, count, cancellationToken);
 
     /// <summary>Does nothing, because every write is flushed.</summary>
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;

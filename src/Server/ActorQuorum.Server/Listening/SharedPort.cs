@@ -219,9 +219,8 @@ internal sealed class SharedPort(
 
             if (Supports(protocol.Value))
             {
-                return protocol == ClientProtocol.Tls
-                    ? await HandshakeAsync(connection, tls!, cancellation.Token)
-                    : (connection, protocol == ClientProtocol.Http2);
+                if (protocol != ClientProtocol.Tls) return (connection, protocol == ClientProtocol.Http2);
+                return await tls!.HandshakeAsync(connection, cancellation.Token) is { } secured ? (secured, secured.IsHttp2) : null;
             }
 
             rejectionLogger.Add(connection, "protocol", tls is null
@@ -247,10 +246,6 @@ internal sealed class SharedPort(
             _silent.Remove(silent);
         }
     }
-
-    private static async ValueTask<(ConnectionContext Connection, bool IsHttp2)?> HandshakeAsync(
-        ConnectionContext connection, ClientTls tls, CancellationToken cancellationToken) =>
-        await tls.HandshakeAsync(connection, cancellationToken) is { } secured ? (secured, secured.IsHttp2) : null;
 }
 
 /// <summary>A Kestrel endpoint that binds no address. It receives the HTTP/1 connections from <see cref="SharedPort"/>.</summary>

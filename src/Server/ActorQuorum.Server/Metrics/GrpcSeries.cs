@@ -1,4 +1,5 @@
 using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Server.Audit;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Metrics;
@@ -42,7 +43,8 @@ internal static class GrpcSeries
             "grpc_server_handling", "s", $"Duration of unary calls, except the blocking calls Lock and Campaign. Tags: {MethodTags}.",
             MetricKind.Histogram, DurationBuckets.Seconds,
             [.. from method in methods
-                where !method.IsBlocking
+                // A call that waits for other clients would trigger etcd's alert for slow requests.
+                where !SlowRequestLogger.IsBlockingCall(method.Path)
                 from series in durations[method.Path]
                 select series with { Tags = method.Tags }]);
     }
@@ -58,9 +60,6 @@ internal static class GrpcSeries
     private sealed record MethodName(string Service, string Name, MethodType Type)
     {
         public string Path => $"/{Service}/{Name}";
-
-        /// <summary>Whether a call waits for other clients. Its duration would trigger etcd's alert for slow requests.</summary>
-        public bool IsBlocking => Path is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
 
         public KeyValuePair<string, object?>[] Tags =>
             [new("grpc_method", Name), new("grpc_service", Service), new("grpc_type", TypeLabel)];

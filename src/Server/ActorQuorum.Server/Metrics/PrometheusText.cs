@@ -69,27 +69,15 @@ internal static class PrometheusText
     private static void WriteSample(
         string name, IReadOnlyList<KeyValuePair<string, object?>> tags, double? bound, double value, StringBuilder text)
     {
+        var labels = tags.Select(tag => FormatLabel(tag.Key, Convert.ToString(tag.Value, CultureInfo.InvariantCulture) ?? "")).ToList();
+        if (bound is { } le) labels.Add(FormatLabel("le", FormatNumber(le)));
         text.Append(name);
-        var separator = '{';
-        foreach (var (key, tag) in tags)
-        {
-            WriteLabel(key, Convert.ToString(tag, CultureInfo.InvariantCulture) ?? "", ref separator, text);
-        }
-
-        if (bound is { } le)
-        {
-            WriteLabel("le", FormatNumber(le), ref separator, text);
-        }
-
-        text.Append(separator == ',' ? "} " : " ").Append(FormatNumber(value)).Append('\n');
+        if (labels.Count > 0) text.Append('{').AppendJoin(',', labels).Append('}');
+        text.Append(' ').Append(FormatNumber(value)).Append('\n');
     }
 
-    private static void WriteLabel(string key, string value, ref char separator, StringBuilder text)
-    {
-        var escaped = Escape(value).Replace("\"", "\\\"", StringComparison.Ordinal);
-        text.Append(CultureInfo.InvariantCulture, $"{separator}{key}=\"{escaped}\"");
-        separator = ',';
-    }
+    private static string FormatLabel(string key, string value) =>
+        key + "=\"" + Escape(value).Replace("\"", "\\\"", StringComparison.Ordinal) + "\"";
 
     private static string Escape(string text) =>
         text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);

@@ -10,21 +10,12 @@ namespace ActorQuorum.Server.Audit;
 /// Writes the audit log: who changed users, roles or members, took a backup or erased data, and who was denied access
 /// (docs/operate/audit-log.md). Failures and bulk deletions can be very frequent, so they are rate-limited and summarized once a minute.
 /// </summary>
-internal sealed class AuditLog : IDisposable
+internal sealed class AuditLog(ILogger log, TimeProvider time) : IDisposable
 {
     private const int MaxKindsPerMinute = 100;
 
-    private readonly ILogger _log;
-    private readonly LogFloodLimiter _failures;
-    private readonly LogFloodLimiter _removals;
-
-    public AuditLog(ILogger log, TimeProvider time)
-    {
-        _log = log;
-        _failures = new(time, MaxKindsPerMinute, (kind, count) => log.LogWarning("{Count} more in the last minute: {Kind}", count, kind));
-        _removals = new(
-            time, MaxKindsPerMinute, (kind, count) => log.LogInformation("{Count} more in the last minute: {Kind}", count, kind));
-    }
+    private readonly LogFloodLimiter _failures = new(time, MaxKindsPerMinute, log, LogLevel.Warning);
+    private readonly LogFloodLimiter _removals = new(time, MaxKindsPerMinute, log, LogLevel.Information);
 
     /// <summary>
     /// Whether a status means that access was denied. An expired token does not count, because clients then simply log in again.
@@ -60,7 +51,7 @@ internal sealed class AuditLog : IDisposable
 
     public void OnRemoval(AuditEvent action, string outcome, string? user, IPEndPoint? client)
     {
-        if (_log.IsEnabled(LogLevel.Information) && _removals.ShouldLog(GetKind(action, outcome, user, client), action.Subject))
+        if (log.IsEnabled(LogLevel.Information) && _removals.ShouldLog(GetKind(action, outcome, user, client), action.Subject))
             Write(LogLevel.Information, action, outcome, user, client);
     }
 
@@ -80,12 +71,12 @@ internal sealed class AuditLog : IDisposable
 
     private void OnFailure(AuditEvent action, string outcome, string? user, IPEndPoint? client)
     {
-        if (!_log.IsEnabled(LogLevel.Warning)) return;
+        if (!log.IsEnabled(LogLevel.Warning)) return;
         var kind = GetKind(action, outcome, user, client);
         if (_failures.ShouldLog(kind, action.Subject)) Write(LogLevel.Warning, action, outcome, user, client);
     }
 
-    private void Write(LogLevel level, AuditEvent action, string outcome, string? user, IPEndPoint? client) => _log.Log(
+    private void Write(LogLevel level, AuditEvent action, string outcome, string? user, IPEndPoint? client) => log.Log(
         level, "{Action} {Subject}: {Outcome} (user \"{User:l}\", from {Client})",
         action.Action, action.Subject, outcome, LogText.Escape(user), LogText.Of(client));
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Audit;
 
@@ -8,8 +9,9 @@ namespace ActorQuorum.Server.Audit;
 /// </summary>
 /// <param name="time">The clock.</param>
 /// <param name="maxKinds">The maximum number of kinds tracked per minute. Events of further kinds share one count.</param>
-/// <param name="report">Logs the summary for a kind, with the number of suppressed events.</param>
-internal sealed class LogFloodLimiter(TimeProvider time, int maxKinds, Action<string, long> report) : IDisposable
+/// <param name="log">Receives a summary for each kind, with the number of suppressed events.</param>
+/// <param name="level">The level of the summaries.</param>
+internal sealed class LogFloodLimiter(TimeProvider time, int maxKinds, ILogger log, LogLevel level) : IDisposable
 {
     public const string OtherKinds = "other events";
     private const int MaxSubjects = 10;
@@ -47,7 +49,8 @@ internal sealed class LogFloodLimiter(TimeProvider time, int maxKinds, Action<st
             _kinds = [];
         }
 
-        foreach (var (kind, counter) in kinds.Where(kind => kind.Value.Suppressed > 0)) report(kind, counter.Suppressed);
+        foreach (var (kind, counter) in kinds.Where(kind => kind.Value.Suppressed > 0))
+            log.Log(level, "{Count} more in the last minute: {Kind}", counter.Suppressed, kind);
     }
 
     private sealed class KindCounter

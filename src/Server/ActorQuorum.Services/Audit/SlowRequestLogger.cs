@@ -11,23 +11,13 @@ namespace ActorQuorum.Server.Audit;
 /// Logs slow and very large unary requests, with their caller, their keys and the time spent in each stage (docs/reference/logging.md,
 /// "Slow requests").
 /// </summary>
-internal sealed class SlowRequestLogger : IDisposable
+internal sealed class SlowRequestLogger(ILogger log, ServerOptions options, TimeProvider time) : IDisposable
 {
     private const int MaxKindsPerMinute = 20;
 
-    private readonly ILogger _log;
-    private readonly TimeSpan _slowTime;
-    private readonly long _largeBytes;
-    private readonly LogFloodLimiter _limiter;
-
-    public SlowRequestLogger(ILogger log, ServerOptions options, TimeProvider time)
-    {
-        _log = log;
-        _slowTime = options.SlowRequestTime ?? TimeSpan.MaxValue;
-        _largeBytes = options.LargeRequestBytes ?? long.MaxValue;
-        _limiter =
-            new(time, MaxKindsPerMinute, (kind, count) => log.LogInformation("{Count} more in the last minute: {Kind}", count, kind));
-    }
+    private readonly TimeSpan _slowTime = options.SlowRequestTime ?? TimeSpan.MaxValue;
+    private readonly long _largeBytes = options.LargeRequestBytes ?? long.MaxValue;
+    private readonly LogFloodLimiter _limiter = new(time, MaxKindsPerMinute, log, LogLevel.Information);
 
     /// <summary>Whether a unary method blocks by design, such as a lock wait, so that a long duration is normal.</summary>
     public static bool IsBlockingCall(string method) => method is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
@@ -56,14 +46,14 @@ internal sealed class SlowRequestLogger : IDisposable
     }
 
     public bool ShouldLog(TimeSpan total, int sizeBytes) =>
-        (total >= _slowTime || sizeBytes >= _largeBytes) && _log.IsEnabled(LogLevel.Information);
+        (total >= _slowTime || sizeBytes >= _largeBytes) && log.IsEnabled(LogLevel.Information);
 
     public void Write(SlowRequest request)
     {
         var (method, user) = (LogText.OfMethod(request.Method), LogText.Escape(request.User));
         if (!_limiter.ShouldLog($"{method} {request.Keys} (user \"{user}\", from {LogText.HostOf(request.Client)})")) return;
         var inCluster = request.Total - request.Receiving - request.Queued - request.Reading - request.Sending;
-        _log.LogInformation(
+        log.LogInformation(
             "{Method} {Keys} took {TotalMs} ms: receiving {ReceivingMs}, cluster {ClusterMs}, queue {QueueMs}, reading {ReadingMs}, "
             + "sending {SendingMs}. {RequestBytes} bytes in, {AnswerBytes} out, {Code} (user \"{User:l}\", from {Client})",
             method, request.Keys is "" ? "call" : request.Keys, Round(request.Total), Round(request.Receiving), Round(inCluster),

@@ -35,7 +35,7 @@ internal sealed class RemoteAccess : IDisposable
             + "authentication or required client certificates.",
             "Add users and run `aq auth enable` on a member's machine, or set server.tls.client-certificates = required. "
             + "To let anyone who can connect read and change all keys, set server.insecure = true.");
-        Report(_reason);
+        _served?.ReportRemoteAccess(_reason);
     }
 
     /// <summary>Whether the server currently serves only its own machine.</summary>
@@ -61,11 +61,6 @@ internal sealed class RemoteAccess : IDisposable
 
     public void Dispose()
     {
-        if (_reason is not null) Report(null);
-    }
-
-    private void Report(NodeProblem? problem)
-    {
-        _served?.ReportRemoteAccess(problem);
+        if (_reason is not null) _served?.ReportRemoteAccess(null);
     }
 }

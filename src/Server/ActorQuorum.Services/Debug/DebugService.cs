@@ -25,7 +25,7 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
     private static DumpResponse ToResponse(DebugReport report)
     {
         var status = report.Status;
-        var response = new DumpResponse
+        return new()
         {
             Header = new Header
             {
@@ -46,19 +46,20 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
             AppliedIndex = status.AppliedIndex,
             DurableIndex = report.DurableIndex,
             LogSizeBytes = status.LogSizeBytes,
+            Followers = { report.Followers.Select(follower => ToWire(follower, status)) },
+            Peers =
+            {
+                report.Peers.Select(peer => new Peer
+                {
+                    Id = peer.Id.Value,
+                    Name = GetName(peer.Id, status),
+                    Connected = peer.IsConnected,
+                    QueuedMessages = peer.Queue.Messages,
+                    QueuedBytes = peer.Queue.Bytes,
+                }),
+            },
+            Queues = { report.Queues.Select(queue => new Queue { Name = queue.Name, Length = queue.Length, Limit = queue.Limit ?? 0 }) },
         };
-        response.Followers.AddRange(report.Followers.Select(follower => ToWire(follower, status)));
-        response.Peers.AddRange(report.Peers.Select(peer => new Peer
-        {
-            Id = peer.Id.Value,
-            Name = GetName(peer.Id, status),
-            Connected = peer.IsConnected,
-            QueuedMessages = peer.Queue.Messages,
-            QueuedBytes = peer.Queue.Bytes,
-        }));
-        response.Queues.AddRange(
-            report.Queues.Select(queue => new Queue { Name = queue.Name, Length = queue.Length, Limit = queue.Limit ?? 0 }));
-        return response;
     }
 
     private static Follower ToWire(FollowerProgress follower, NodeStatus status) => new()
