@@ -81,7 +81,7 @@ internal static class JoinBenchmark
         await Task.WhenAll(Enumerable.Range(0, FillConnections).Select(async number =>
         {
             var connection = new LoadConnection(targets, number, (Fillers + FillConnections - 1) / FillConnections);
-            await Task.Run(() => connection.RunAsync(load, () => long.MaxValue, default));
+            await Task.Run(() => connection.RunAsync(load, default));
             connection.Close();
         }));
         if (load.Acknowledged < entries) throw new InvalidOperationException($"{load.Acknowledged} of {entries} entries were written");

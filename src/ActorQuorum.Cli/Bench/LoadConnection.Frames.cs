@@ -13,18 +13,18 @@ internal sealed partial class LoadConnection
     /// Handles all complete frames, and keeps a partial frame for the next read. Once half of the receive window is used, grants those
     /// bytes to the server again.
     /// </summary>
-    private void HandleFrames(Workload load, long measureFrom)
+    private void HandleFrames(Workload load)
     {
         var input = _input.AsSpan(0, _inputLength);
-        while (input.Length >= FrameBuffer.HeaderBytes)
+        while (input.Length >= FrameHeaderBytes)
         {
             // The header is a 3-byte length, the type, the flags and a 31-bit stream ID (RFC 9113 §4.1).
             var length = BinaryPrimitives.ReadInt32BigEndian(input) >>> 8;
             if (length > FrameLimitBytes) throw new IOException($"a frame of {length} bytes exceeds the limit of {FrameLimitBytes}");
-            if (input.Length < FrameBuffer.HeaderBytes + length) break;
+            if (input.Length < FrameHeaderBytes + length) break;
             var stream = BinaryPrimitives.ReadInt32BigEndian(input[5..]) & int.MaxValue;
-            HandleFrame((FrameKind)input[3], input[4], stream, input.Slice(FrameBuffer.HeaderBytes, length), load, measureFrom);
-            input = input[(FrameBuffer.HeaderBytes + length)..];
+            HandleFrame((FrameKind)input[3], input[4], stream, input.Slice(FrameHeaderBytes, length), load);
+            input = input[(FrameHeaderBytes + length)..];
         }
 
         input.CopyTo(_input);
@@ -34,7 +34,7 @@ internal sealed partial class LoadConnection
         _receivedBytes = 0;
     }
 
-    private void HandleFrame(FrameKind kind, byte flags, int stream, ReadOnlySpan<byte> payload, Workload load, long measureFrom)
+    private void HandleFrame(FrameKind kind, byte flags, int stream, ReadOnlySpan<byte> payload, Workload load)
     {
         switch (kind)
         {
@@ -44,23 +44,23 @@ internal sealed partial class LoadConnection
                 _callers[callerIndex].ReceivedBytes += payload.Length;
 
                 // A stream that ends without trailers has no gRPC status (-1), and counts as failed.
-                if ((flags & EndStream) != 0) CompleteRequest(stream, -1, null, load, measureFrom);
+                if ((flags & EndStream) != 0) CompleteRequest(stream, -1, null, load);
                 break;
             case FrameKind.Headers:
                 if ((flags & EndHeaders) == 0) throw new IOException("the server splits its header fields, which is not supported");
                 if ((flags & EndStream) == 0) break;
-                CompleteRequest(stream, GrpcStatusReader.Read(GetHeaderBlock(payload, flags), out var message), message, load, measureFrom);
+                CompleteRequest(stream, GrpcStatusReader.Read(GetHeaderBlock(payload, flags), out var message), message, load);
                 break;
             case FrameKind.ResetStream:
                 var errorCode = BinaryPrimitives.ReadInt32BigEndian(payload);
                 var reason = $"the server reset the stream: HTTP/2 error {errorCode}";
-                CompleteRequest(stream, -1, reason, load, measureFrom);
+                CompleteRequest(stream, -1, reason, load);
                 break;
             case FrameKind.Settings when (flags & Acknowledgement) == 0:
                 ApplySettings(payload);
                 break;
             case FrameKind.Ping when (flags & Acknowledgement) == 0:
-                payload.CopyTo(_output.WriteFrame(FrameKind.Ping, Acknowledgement, 0, payload.Length));
+                payload.CopyTo(WriteFrame(FrameKind.Ping, Acknowledgement, 0, payload.Length));
                 break;
             case FrameKind.GoAway:
                 throw new IOException("the server is closing the connection");
@@ -89,7 +89,7 @@ internal sealed partial class LoadConnection
             _streamWindow = window;
         }
 
-        _output.WriteFrame(FrameKind.Settings, Acknowledgement, 0, 0);
+        WriteFrame(FrameKind.Settings, Acknowledgement, 0, 0);
         ResumeBlockedCallers();
     }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net.Sockets;
@@ -12,9 +13,13 @@ namespace ActorQuorum.Cli.Bench;
 /// The frames are written by hand because the benchmark competes with the nodes for CPU time: with Grpc.Net.Client, it reports only 0.7 of
 /// the puts and half of the gets that three nodes on the same two cores can serve.
 /// </remarks>
-internal sealed partial class LoadConnection
+/// <param name="targets">The endpoints. When the connection is lost, it reconnects to the next endpoint.</param>
+/// <param name="first">The index of the first endpoint to use.</param>
+/// <param name="callers">The number of concurrent requests.</param>
+internal sealed partial class LoadConnection(LoadTarget[] targets, int first, int callers)
 {
     private const int ReceiveBytes = 256 << 10;
+    private const int FrameHeaderBytes = 9;
     private const int FrameLimitBytes = 16 << 10;
     private const int DefaultWindow = 65_535;
     private const int MaxWindow = int.MaxValue;
@@ -25,8 +30,7 @@ internal sealed partial class LoadConnection
     private static readonly TimeSpan PauseAfterError = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan PauseAfterLoss = TimeSpan.FromMilliseconds(200);
 
-    private readonly LoadTarget[] _targets;
-    private readonly Caller[] _callers;
+    private readonly Caller[] _callers = new Caller[callers];
 
     /// <summary>Unseeded, because a run that used the same keys as the previous run would find them in the server's cache.</summary>
     private readonly Random _random = new();
@@ -34,10 +38,9 @@ internal sealed partial class LoadConnection
 
     /// <summary>The indexes of the callers whose messages are waiting for a larger flow-control window.</summary>
     private readonly List<int> _blockedCallers = [];
-    private readonly FrameBuffer _output = new();
+    private readonly ArrayBufferWriter<byte> _output = new(64 << 10);
     private readonly byte[] _input = new byte[ReceiveBytes];
-    private LoadTarget _target;
-    private int _targetIndex;
+    private int _targetIndex = first % targets.Length;
     private Stream? _stream;
     private int _inputLength;
     private int _lastStreamId;
@@ -46,26 +49,14 @@ internal sealed partial class LoadConnection
     private long _receivedBytes;
     private bool _hasFailed;
 
-    /// <param name="targets">The endpoints. When the connection is lost, it reconnects to the next endpoint.</param>
-    /// <param name="first">The index of the first endpoint to use.</param>
-    /// <param name="callers">The number of concurrent requests.</param>
-    public LoadConnection(LoadTarget[] targets, int first, int callers)
-    {
-        _targets = targets;
-        _targetIndex = first % targets.Length;
-        _target = targets[_targetIndex];
-        _callers = new Caller[callers];
-    }
-
     public LoadCounts Counts { get; private set; } = new();
 
     public bool IsOpen => _stream is not null;
 
-    /// <summary>
-    /// Sends requests until the workload is finished or the token is cancelled. Only requests that start at or after the
-    /// <see cref="Stopwatch"/> timestamp <paramref name="measureFrom"/> are measured.
-    /// </summary>
-    public async Task RunAsync(Workload load, Func<long> measureFrom, CancellationToken cancellationToken)
+    private LoadTarget Target => targets[_targetIndex];
+
+    /// <summary>Sends requests until the workload is finished or the token is cancelled.</summary>
+    public async Task RunAsync(Workload load, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -73,7 +64,7 @@ internal sealed partial class LoadConnection
             {
                 if (_stream is null) await OpenAsync(cancellationToken);
                 for (var caller = 0; caller < _callers.Length; caller++) StartNext(caller, load);
-                await ExchangeAsync(load, measureFrom, cancellationToken);
+                await ExchangeAsync(load, cancellationToken);
                 return;
             }
             catch (OperationCanceledException)
@@ -84,7 +75,7 @@ internal sealed partial class LoadConnection
             }
             catch (Exception e) when (e is SocketException or IOException)
             {
-                HandleConnectionLoss($"{_target.Address}: {e.Message}", load);
+                HandleConnectionLoss($"{Target.Address}: {e.Message}", load);
                 if (load.IsFinished || !await TryDelayAsync(PauseAfterLoss, cancellationToken)) return;
             }
         }
@@ -112,8 +103,7 @@ internal sealed partial class LoadConnection
         foreach (var caller in _callerByStream.Values) load.OnRequestCompleted(_callers[caller].Key, hasSucceeded: false);
         Counts.RecordFailure(reason, Math.Max(1, _callerByStream.Count));
         Close();
-        _targetIndex = (_targetIndex + 1) % _targets.Length;
-        _target = _targets[_targetIndex];
+        _targetIndex = (_targetIndex + 1) % targets.Length;
     }
 
     private async Task OpenAsync(CancellationToken cancellationToken)
@@ -123,9 +113,9 @@ internal sealed partial class LoadConnection
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(_target.Host, _target.Port, timeout.Token);
+            await socket.ConnectAsync(Target.Host, Target.Port, timeout.Token);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
-            _stream = _target.Tls is { } tls ? await tls.HandshakeAsync(stream, _target.Host, timeout.Token) : stream;
+            _stream = Target.Tls is { } tls ? await tls.HandshakeAsync(stream, Target.Host, timeout.Token) : stream;
         }
         catch (Exception e)
         {
@@ -140,12 +130,12 @@ internal sealed partial class LoadConnection
         _receivedBytes = 0;
         _connectionWindow = DefaultWindow;
         _streamWindow = DefaultWindow;
-        _output.Clear();
-        _output.WriteRaw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
+        _output.ResetWrittenCount();
+        _output.Write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
 
         // Three settings of six bytes each: disable the dynamic table (1) and server push (2), and make the stream window (4) larger than
         // any response (RFC 9113 §6.5.2).
-        var settings = _output.WriteFrame(FrameKind.Settings, 0, 0, 18);
+        var settings = WriteFrame(FrameKind.Settings, 0, 0, 18);
         WriteSetting(settings, 1, 0);
         WriteSetting(settings[6..], 2, 0);
         WriteSetting(settings[12..], 4, MaxWindow);
@@ -158,7 +148,20 @@ internal sealed partial class LoadConnection
         BinaryPrimitives.WriteInt32BigEndian(into[2..], value);
     }
 
-    private void OpenWindow(int bytes) => BinaryPrimitives.WriteInt32BigEndian(_output.WriteFrame(FrameKind.WindowUpdate, 0, 0, 4), bytes);
+    /// <summary>Adds a frame to the next socket write. Returns the space for its payload, which is valid until the next frame.</summary>
+    private Span<byte> WriteFrame(FrameKind kind, byte flags, int stream, int payloadBytes)
+    {
+        // The header is a 3-byte length, the type, the flags and a 4-byte stream ID (RFC 9113 §4.1).
+        var frame = _output.GetSpan(FrameHeaderBytes + payloadBytes);
+        BinaryPrimitives.WriteInt32BigEndian(frame, payloadBytes << 8);
+        frame[3] = (byte)kind;
+        frame[4] = flags;
+        BinaryPrimitives.WriteInt32BigEndian(frame[5..], stream);
+        _output.Advance(FrameHeaderBytes + payloadBytes);
+        return frame.Slice(FrameHeaderBytes, payloadBytes);
+    }
+
+    private void OpenWindow(int bytes) => BinaryPrimitives.WriteInt32BigEndian(WriteFrame(FrameKind.WindowUpdate, 0, 0, 4), bytes);
 
     private void StartNext(int index, Workload load)
     {
@@ -166,13 +169,13 @@ internal sealed partial class LoadConnection
 
         // A client's stream IDs are odd: 1, 3, 5 and so on.
         _lastStreamId += 2;
-        var template = _target.Template(kind);
+        var template = Target.Template(kind);
         _callers[index] = new()
         {
             Stream = _lastStreamId, Kind = kind, Key = key, Window = _streamWindow, Started = Stopwatch.GetTimestamp(),
         };
         _callerByStream.Add(_lastStreamId, index);
-        template.HeaderBlock.CopyTo(_output.WriteFrame(FrameKind.Headers, EndHeaders, _lastStreamId, template.HeaderBlock.Length));
+        template.HeaderBlock.CopyTo(WriteFrame(FrameKind.Headers, EndHeaders, _lastStreamId, template.HeaderBlock.Length));
         if (!TrySendMessage(index)) _blockedCallers.Add(index);
     }
 
@@ -180,7 +183,7 @@ internal sealed partial class LoadConnection
     private bool TrySendMessage(int index)
     {
         ref var caller = ref _callers[index];
-        var template = _target.Template(caller.Kind);
+        var template = Target.Template(caller.Kind);
         while (caller.SentBytes < template.MessageBytes)
         {
             var left = template.MessageBytes - caller.SentBytes;
@@ -189,7 +192,7 @@ internal sealed partial class LoadConnection
             // Wait for a larger window rather than split the start of the message, which contains the key.
             if (piece < left && piece < template.HeadBytes) return false;
             var flags = piece == left ? EndStream : (byte)0;
-            template.CopyTo(_output.WriteFrame(FrameKind.Data, flags, caller.Stream, piece), caller.SentBytes, caller.Key);
+            template.CopyTo(WriteFrame(FrameKind.Data, flags, caller.Stream, piece), caller.SentBytes, caller.Key);
             caller.SentBytes += piece;
             caller.Window -= piece;
             _connectionWindow -= piece;
@@ -207,17 +210,17 @@ internal sealed partial class LoadConnection
         }
     }
 
-    private async Task ExchangeAsync(Workload load, Func<long> measureFrom, CancellationToken cancellationToken)
+    private async Task ExchangeAsync(Workload load, CancellationToken cancellationToken)
     {
         while (true)
         {
-            if (!_output.IsEmpty) await _stream!.WriteAsync(_output.Written, cancellationToken);
-            _output.Clear();
+            if (_output.WrittenCount > 0) await _stream!.WriteAsync(_output.WrittenMemory, cancellationToken);
+            _output.ResetWrittenCount();
             if (_callerByStream.Count == 0) return;
             var received = await _stream!.ReadAsync(_input.AsMemory(_inputLength), cancellationToken);
             if (received == 0) throw new IOException("the server closed the connection");
             _inputLength += received;
-            HandleFrames(load, measureFrom());
+            HandleFrames(load);
 
             // Pause after a failure, or requests that fail immediately would be retried in a tight loop.
             if (!_hasFailed) continue;
@@ -226,7 +229,7 @@ internal sealed partial class LoadConnection
         }
     }
 
-    private void CompleteRequest(int stream, int status, string? message, Workload load, long measureFrom)
+    private void CompleteRequest(int stream, int status, string? message, Workload load)
     {
         if (!_callerByStream.Remove(stream, out var index)) return;
         ref var caller = ref _callers[index];
@@ -235,15 +238,15 @@ internal sealed partial class LoadConnection
         if (status != 0)
         {
             _hasFailed = true;
-            Counts.RecordFailure($"{_target.Address}: {message ?? $"gRPC status {status}"}", 1);
+            Counts.RecordFailure($"{Target.Address}: {message ?? $"gRPC status {status}"}", 1);
         }
 
         // A response that is shorter than a value means that the key was not found.
-        else if (caller.Kind == LoadKind.Get && caller.ReceivedBytes < _target.ValueBytes)
+        else if (caller.Kind == LoadKind.Get && caller.ReceivedBytes < Target.ValueBytes)
         {
             Counts.NotFound++;
         }
-        else if (caller.Started >= measureFrom)
+        else if (caller.Started >= load.MeasureFrom)
         {
             Counts.GetLatencies(caller.Kind).Record((long)Stopwatch.GetElapsedTime(caller.Started).TotalMicroseconds);
         }

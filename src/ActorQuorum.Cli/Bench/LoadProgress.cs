@@ -8,8 +8,6 @@ internal sealed class LoadProgress(TextWriter terminal, bool isShown)
     private TimeSpan _lastTime;
     private long _lastCount;
 
-    public static LoadProgress OnTerminal() => new(Console.Error, !Console.IsErrorRedirected);
-
     public void ShowMessage(string text)
     {
         if (isShown) terminal.Write(EraseLine + text + " ...");

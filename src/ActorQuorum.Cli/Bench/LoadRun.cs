@@ -6,29 +6,14 @@ namespace ActorQuorum.Cli.Bench;
 /// <summary>
 /// Executes one <c>aq bench</c> run in three phases: writes the keys that the workload will read (if any), warms up, and measures.
 /// </summary>
-internal sealed class LoadRun
+internal sealed class LoadRun(LoadPlan plan, LoadProgress progress)
 {
     // How long to wait for outstanding responses after the measurement.
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FillTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly LoadPlan _plan;
-    private readonly LoadConnection[] _connections;
-    private readonly LoadProgress _progress;
-    private long _measureFrom = long.MaxValue;
-
-    public LoadRun(LoadPlan plan, LoadProgress progress)
-    {
-        _plan = plan;
-        _progress = progress;
-        var targets = plan.Endpoints.Select(address => new LoadTarget(address, plan)).ToArray();
-        _connections =
-        [
-            .. Enumerable.Range(0, plan.Connections).Select(number => new LoadConnection(
-                targets, number, (plan.Clients / plan.Connections) + (number < plan.Clients % plan.Connections ? 1 : 0))),
-        ];
-    }
+    private readonly LoadConnection[] _connections = CreateConnections(plan);
 
     public int OpenConnections => _connections.Count(connection => connection.IsOpen);
 
@@ -37,28 +22,40 @@ internal sealed class LoadRun
     {
         try
         {
-            if (_plan.ReadFraction > 0 && !_plan.DoKeysExist) await FillAsync(cancellationToken);
+            if (plan.ReadFraction > 0 && !plan.DoKeysExist) await FillAsync(cancellationToken);
             return await MeasureAsync(cancellationToken);
         }
         finally
         {
-            _progress.End();
+            progress.End();
             foreach (var connection in _connections) connection.Close();
         }
     }
 
+    private static LoadConnection[] CreateConnections(LoadPlan plan)
+    {
+        var targets = plan.Endpoints.Select(address => new LoadTarget(address, plan)).ToArray();
+        return
+        [
+            .. Enumerable.Range(0, plan.Connections).Select(number => new LoadConnection(
+                targets, number, (plan.Clients / plan.Connections) + (number < plan.Clients % plan.Connections ? 1 : 0))),
+        ];
+    }
+
+    private Task SendAsync(Workload load, CancellationToken cancellationToken) =>
+        Task.WhenAll(_connections.Select(connection => Task.Run(() => connection.RunAsync(load, cancellationToken), default)));
+
     private async Task FillAsync(CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var load = new FillLoad(_plan.Keys);
-        var filling = Task.WhenAll(_connections.Select(
-            connection => Task.Run(() => connection.RunAsync(load, () => long.MaxValue, end.Token), default)));
+        var load = new FillLoad(plan.Keys);
+        var filling = SendAsync(load, end.Token);
         var lastAcknowledged = 0;
         var lastProgressAt = Stopwatch.GetTimestamp();
         while (await Task.WhenAny(filling, Task.Delay(RedrawInterval, cancellationToken)) != filling
             && !cancellationToken.IsCancellationRequested)
         {
-            _progress.ShowMessage($"writing keys for the reads: {load.Acknowledged} of {_plan.Keys}");
+            progress.ShowMessage($"writing keys for the reads: {load.Acknowledged} of {plan.Keys}");
             if (load.Acknowledged > lastAcknowledged)
             {
                 lastAcknowledged = load.Acknowledged;
@@ -72,37 +69,36 @@ internal sealed class LoadRun
 
         await filling;
         cancellationToken.ThrowIfCancellationRequested();
-        if (load.Acknowledged == _plan.Keys) return;
+        if (load.Acknowledged == plan.Keys) return;
         var reason = Total().Reasons is [var mostFrequent, ..] ? mostFrequent.Key : "no response";
         throw new CommandFailedException(
             ExitCode.NoQuorum,
-            $"{load.Acknowledged} of {_plan.Keys} keys were written during setup, "
+            $"{load.Acknowledged} of {plan.Keys} keys were written during setup, "
             + $"then no write succeeded for {FillTimeout.TotalSeconds} s: {reason}. Run `aq status` and check --endpoints.");
     }
 
     private async Task<LoadResult> MeasureAsync(CancellationToken cancellationToken)
     {
         using var end = new CancellationTokenSource();
-        var load = new RandomLoad(_plan.Keys, _plan.ReadFraction);
-        var hasWarmup = _plan.Warmup > TimeSpan.Zero;
-        if (!hasWarmup) StartMeasuring();
-        var running = Task.WhenAll(_connections.Select(
-            connection => Task.Run(() => connection.RunAsync(load, () => Volatile.Read(ref _measureFrom), end.Token), default)));
-        await ShowProgressAsync("warming up", _plan.Warmup, cancellationToken);
-        if (hasWarmup) StartMeasuring();
-        await ShowProgressAsync("", _plan.Duration, cancellationToken);
+        var load = new RandomLoad(plan.Keys, plan.ReadFraction);
+        var hasWarmup = plan.Warmup > TimeSpan.Zero;
+        if (!hasWarmup) StartMeasuring(load);
+        var running = SendAsync(load, end.Token);
+        await ShowProgressAsync("warming up", plan.Warmup, cancellationToken);
+        if (hasWarmup) StartMeasuring(load);
+        await ShowProgressAsync("", plan.Duration, cancellationToken);
         var open = OpenConnections;
         load.End();
-        var elapsed = Stopwatch.GetElapsedTime(_measureFrom);
+        var elapsed = Stopwatch.GetElapsedTime(load.MeasureFrom);
         end.CancelAfter(DrainTimeout);
         await running;
-        return new(_plan, Total(), elapsed, open);
+        return new(plan, Total(), elapsed, open);
     }
 
-    private void StartMeasuring()
+    private void StartMeasuring(Workload load)
     {
         foreach (var connection in _connections) connection.ResetCounts();
-        Volatile.Write(ref _measureFrom, Stopwatch.GetTimestamp());
+        load.StartMeasuring();
     }
 
     /// <summary>Shows progress for the given duration. Ctrl-C ends the phase early and keeps the measurements so far.</summary>
@@ -115,8 +111,8 @@ internal sealed class LoadRun
             if (left <= TimeSpan.Zero) return;
             await Task.Delay(left < RedrawInterval ? left : RedrawInterval, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (phase.Length > 0) _progress.ShowMessage(phase);
-            else _progress.Show(Stopwatch.GetElapsedTime(began), Total(), OpenConnections);
+            if (phase.Length > 0) progress.ShowMessage(phase);
+            else progress.Show(Stopwatch.GetElapsedTime(began), Total(), OpenConnections);
         }
     }
 

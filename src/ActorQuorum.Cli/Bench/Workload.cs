@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 
 namespace ActorQuorum.Cli.Bench;
 
@@ -17,8 +18,14 @@ internal enum LoadKind
 internal abstract class Workload
 {
     private volatile bool _isFinished;
+    private long _measureFrom = long.MaxValue;
 
     public bool IsFinished => _isFinished;
+
+    /// <summary>Only requests that start at or after this <see cref="Stopwatch"/> timestamp are measured.</summary>
+    public long MeasureFrom => Volatile.Read(ref _measureFrom);
+
+    public void StartMeasuring() => Volatile.Write(ref _measureFrom, Stopwatch.GetTimestamp());
 
     public void End() => _isFinished = true;
 

@@ -65,7 +65,7 @@ internal static class BenchCommand
             if (result.Counts.GetAllLatencies().Count > 0)
             {
                 LoadReport.Print(result, Output.GetValue(parsed));
-                return ExitCode.Ok;
+                return;
             }
 
             var reason = result.Counts.Reasons is [var mostFrequent, ..] ? mostFrequent.Key : "no response";
@@ -89,7 +89,7 @@ internal static class BenchCommand
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         try
         {
-            return await new LoadRun(plan, LoadProgress.OnTerminal()).RunAsync(stop.Token);
+            return await new LoadRun(plan, new(Console.Error, isShown: !Console.IsErrorRedirected)).RunAsync(stop.Token);
         }
         catch (OperationCanceledException e) when (stop.IsCancellationRequested)
         {
@@ -114,7 +114,6 @@ internal static class BenchCommand
             Kind = kind,
             Endpoints = Endpoints.GetEndpoints(parsed),
             Tls = Endpoints.LoadTls(parsed),
-            Token = null,
             Keyspace = Keyspace.Named(BenchNamespace),
             Clients = clients,
             Connections = NumberRange.Check("--connections", connections, 1, clients),
