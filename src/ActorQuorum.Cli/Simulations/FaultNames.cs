@@ -12,8 +12,7 @@ namespace ActorQuorum.Cli.Simulations;
 /// </summary>
 internal static class FaultNames
 {
-    private static readonly ImmutableSortedDictionary<string, FaultKind> ByName =
-        Enum.GetValues<FaultKind>().ToImmutableSortedDictionary(fault => GetName(fault), fault => fault, StringComparer.Ordinal);
+    private static readonly Dictionary<string, FaultKind> ByName = Enum.GetValues<FaultKind>().ToDictionary(fault => GetName(fault));
 
     /// <summary>The name that enables membership changes. They are not faults, but are also selected with <c>--faults</c>.</summary>
     private const string Members = "members";

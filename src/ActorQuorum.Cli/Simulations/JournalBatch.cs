@@ -1,4 +1,3 @@
-using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Proofs.JournalClusters;
 using ActorQuorum.Proofs.JournalOperators;
 
@@ -15,8 +14,7 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
     private readonly List<JournalCounts> _counts = [];
     private readonly List<OperatorCounts> _operatorCounts = [];
 
-    /// <returns>The exit code.</returns>
-    public int Report()
+    public override void Summarize()
     {
         Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}) of a growing journal");
         Console.WriteLine(
@@ -27,10 +25,12 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
             $"with operator mistakes: {_operatorCounts.Sum(run => (long)run.Recoveries)} recoveries, "
             + $"{_operatorCounts.Sum(run => run.Erasures)} erased IDs, {_operatorCounts.Sum(run => run.Imports)} imports, "
             + $"{_operatorCounts.Sum(run => run.Restores)} restored clusters, {_operatorCounts.Sum(run => run.JournalCopies)} copies");
-        if (Failed is not { } failed) return ExitCode.Ok;
+    }
+
+    protected override void PrintFailure(FailedSeed failed)
+    {
         Console.WriteLine($"seed {failed.Seed} violated a guarantee of the journal: {failed.Reason}");
         Console.WriteLine($"replay: aq simulate --seed {failed.Seed} --runs journal");
-        return ExitCode.Failed;
     }
 
     protected override void Run(ulong seed)

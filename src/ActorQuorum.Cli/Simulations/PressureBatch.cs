@@ -1,4 +1,3 @@
-using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Proofs.Pressure;
 
 namespace ActorQuorum.Cli.Simulations;
@@ -15,16 +14,6 @@ internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSw
     public static string GetReplayCommand(ulong seed) =>
         $"aq simulate --seed {seed} --runs pressure";
 
-    /// <summary>Prints the totals, and the failed seed if there is one.</summary>
-    /// <returns>The exit code.</returns>
-    public int Report()
-    {
-        Summarize();
-        if (Failed is not { } failed) return ExitCode.Ok;
-        PrintFailure(failed);
-        return ExitCode.Failed;
-    }
-
     protected override void Run(ulong seed)
     {
         var run = new PressureRun(new() { Seed = seed, Trace = trace, IsHarsh = true });
@@ -37,7 +26,7 @@ internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSw
     }
 
     /// <summary>Runs the failed seed again to print its last events.</summary>
-    private static void PrintFailure(FailedSeed failed)
+    protected override void PrintFailure(FailedSeed failed)
     {
         Console.WriteLine($"seed {failed.Seed} violated a guarantee under pressure: {failed.Reason}");
         var run = new PressureRun(new() { Seed = failed.Seed, Trace = TextWriter.Null, IsHarsh = true });
@@ -50,7 +39,7 @@ internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSw
         Console.WriteLine($"replay: {GetReplayCommand(failed.Seed)}");
     }
 
-    private void Summarize()
+    public override void Summarize()
     {
         Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}) under pressure");
         Console.WriteLine(

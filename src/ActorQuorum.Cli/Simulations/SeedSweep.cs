@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.TestKit;
 
 namespace ActorQuorum.Cli.Simulations;
@@ -8,6 +10,7 @@ namespace ActorQuorum.Cli.Simulations;
 /// </summary>
 internal abstract class SeedSweep(SeedRange seeds)
 {
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
     private long _completedSeeds;
 
     /// <summary>The lowest failed seed so far, or null.</summary>
@@ -15,7 +18,19 @@ internal abstract class SeedSweep(SeedRange seeds)
 
     public long CompletedSeeds => Interlocked.Read(ref _completedSeeds);
 
-    protected SeedRange Seeds => seeds;
+    public SeedRange Seeds => seeds;
+
+    /// <summary>The number of simulated seconds per real second.</summary>
+    protected double Rate
+    {
+        get
+        {
+            lock (Gate) return VirtualTime.TotalSeconds / Math.Max(_clock.Elapsed.TotalSeconds, 0.001);
+        }
+    }
+
+    /// <summary>The total of the runs, in scenarios that report their <see cref="Rate"/>.</summary>
+    protected TimeSpan VirtualTime { get; set; }
 
     protected Lock Gate { get; } = new();
 
@@ -45,6 +60,21 @@ internal abstract class SeedSweep(SeedRange seeds)
             }),
             cancellationToken);
     }
+
+    /// <summary>Prints the totals, and the failed seed if there is one.</summary>
+    /// <returns>The exit code.</returns>
+    public int Report()
+    {
+        Summarize();
+        if (Failed is not { } failed) return ExitCode.Ok;
+        PrintFailure(failed);
+        return ExitCode.Failed;
+    }
+
+    public abstract void Summarize();
+
+    /// <summary>Prints why a seed has failed, and how to replay it.</summary>
+    protected abstract void PrintFailure(FailedSeed failed);
 
     /// <summary>Runs one seed, and adds its result to the totals while it holds <see cref="Gate"/>.</summary>
     protected abstract void Run(ulong seed);

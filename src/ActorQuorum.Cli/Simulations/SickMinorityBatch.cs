@@ -1,4 +1,3 @@
-using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Proofs.SickMinorities;
 
 namespace ActorQuorum.Cli.Simulations;
@@ -11,15 +10,16 @@ internal sealed class SickMinorityBatch(TextWriter? trace, SeedRange seeds) : Se
 {
     private readonly SortedDictionary<Degradation, int> _counts = [];
 
-    /// <returns>The exit code.</returns>
-    public int Report()
+    public override void Summarize()
     {
         Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}) with a sick minority");
         Console.WriteLine($"reached: {string.Join(", ", _counts.Select(count => $"{count.Value} x {count.Key}"))}");
-        if (Failed is not { } failed) return ExitCode.Ok;
+    }
+
+    protected override void PrintFailure(FailedSeed failed)
+    {
         Console.WriteLine($"seed {failed.Seed} violated a guarantee: {failed.Reason}");
         Console.WriteLine($"replay: aq simulate --seed {failed.Seed} --runs sick");
-        return ExitCode.Failed;
     }
 
     protected override void Run(ulong seed)

@@ -1,4 +1,3 @@
-using ActorQuorum.Cli.Invocation;
 using ActorQuorum.TestKit.Voting;
 
 namespace ActorQuorum.Cli.Simulations;
@@ -9,20 +8,8 @@ namespace ActorQuorum.Cli.Simulations;
 internal sealed class VotingBatch(VotingSimulationOptions template, string faults, SeedRange seeds) : SeedSweep(seeds)
 {
     private readonly VotingCoverage _coverage = new();
-    private TimeSpan _virtualTime;
     private TimeSpan _maxSettleTime;
     private VotingSimulationReport? _last;
-
-    /// <returns>The exit code.</returns>
-    public async Task<int> RunAsync(CancellationToken cancellationToken)
-    {
-        var before = DateTime.UtcNow;
-        await SweepAsync(cancellationToken);
-        Summarize((DateTime.UtcNow - before).TotalSeconds);
-        if (Failed is not { } failed) return ExitCode.Ok;
-        PrintFailure(failed);
-        return ExitCode.Failed;
-    }
 
     public string GetReplayCommand(ulong seed) => $"aq simulate --protocol constant --seed {seed} --nodes {template.Nodes} "
         + $"--duration {template.Duration.TotalSeconds} --faults {faults}";
@@ -33,16 +20,15 @@ internal sealed class VotingBatch(VotingSimulationOptions template, string fault
         lock (Gate)
         {
             _coverage.Add(report.Coverage);
-            _virtualTime += report.VirtualTime;
+            VirtualTime += report.VirtualTime;
             if (report.SettleTime > _maxSettleTime) _maxSettleTime = report.SettleTime;
             _last = report;
         }
     }
 
-    private void Summarize(double seconds)
+    public override void Summarize()
     {
-        Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}), "
-            + $"{_virtualTime.TotalSeconds / Math.Max(seconds, 0.001):F0} virtual seconds per second");
+        Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}), {Rate:F0} virtual seconds per second");
         Console.WriteLine($"reached: {_coverage.Masterships} masterships, {_coverage.StepDowns} step-downs, "
             + $"{_coverage.LeasesLost} of them by timeout, {_coverage.Formations} formations, "
             + $"{_coverage.FormationSwitches} formation switches, {_coverage.Waits} waits for a majority, "
@@ -54,7 +40,7 @@ internal sealed class VotingBatch(VotingSimulationOptions template, string fault
     }
 
     /// <summary>Runs the failed seed again to print its last events.</summary>
-    private void PrintFailure(FailedSeed failed)
+    protected override void PrintFailure(FailedSeed failed)
     {
         Console.WriteLine($"seed {failed.Seed} violated a guarantee: {failed.Reason}");
         var run = new VotingSimulationRun(template with { Seed = failed.Seed, Trace = TextWriter.Null });

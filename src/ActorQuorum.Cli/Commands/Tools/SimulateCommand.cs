@@ -2,9 +2,7 @@ using System.CommandLine;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Simulations;
-using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Scheduling;
-using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Voting;
 using Spectre.Console;
 
@@ -119,54 +117,42 @@ internal static class SimulateCommand
         RunSettings settings, string runs, SeedRange range, string? trace, CancellationToken cancellationToken)
     {
         using var file = OpenTrace(trace, range);
-        if (runs == "journal")
+        if (runs == "journal") return await ReportAsync(new JournalBatch(file, range), () => "seeds of a growing journal");
+        if (runs == "sick") return await ReportAsync(new SickMinorityBatch(file, range), () => "seeds with a sick minority");
+        if (runs != "pressure")
         {
-            var journals = new JournalBatch(file, range);
-            await SweepAsync(journals, range, () => "seeds of a growing journal", cancellationToken);
-            return journals.Report();
+            var faults = new SimulationBatch(settings, file, range);
+            var exitCode = await ReportAsync(faults, faults.DescribeProgress);
+            if (runs == "faults" || exitCode != ExitCode.Ok) return exitCode;
         }
 
-        if (runs == "sick")
-        {
-            var sick = new SickMinorityBatch(file, range);
-            await SweepAsync(sick, range, () => "seeds with a sick minority", cancellationToken);
-            return sick.Report();
-        }
+        return await ReportAsync(new PressureBatch(file, range), () => "seeds under pressure");
 
-        if (runs != "pressure" && await FindFailureAsync(settings, file, range, cancellationToken) is { } failed)
+        async Task<int> ReportAsync(SeedSweep sweep, Func<string> describe)
         {
-            PrintFailure(failed, settings);
-            return ExitCode.Failed;
+            await SweepAsync(sweep, describe, cancellationToken);
+            return sweep.Report();
         }
-
-        if (runs == "faults") return ExitCode.Ok;
-        var batch = new PressureBatch(file, range);
-        await SweepAsync(batch, range, () => "seeds under pressure", cancellationToken);
-        return batch.Report();
     }
 
     private static async Task<int> ViewFailureAsync(RunSettings settings, SeedRange range, CancellationToken cancellationToken)
     {
-        if (await FindFailureAsync(settings, trace: null, range, cancellationToken) is not { } failed) return ExitCode.Ok;
+        var batch = new SimulationBatch(settings, trace: null, range);
+        await SweepAsync(batch, batch.DescribeProgress, cancellationToken);
+        batch.Summarize();
+        if (batch.Failed is not { } failed) return ExitCode.Ok;
         Console.WriteLine($"seed {failed.Seed} violated a guarantee: {failed.Reason}");
         await ReplaySession.RunAsync(settings.GetReplayFragment(failed.Seed));
         return ExitCode.Failed;
-    }
-
-    private static async Task<FailedSeed?> FindFailureAsync(
-        RunSettings settings, TextWriter? trace, SeedRange range, CancellationToken cancellationToken)
-    {
-        var batch = new SimulationBatch(settings, trace, range);
-        await SweepAsync(batch, range, () => DescribeProgress(batch), cancellationToken);
-        Summarize(batch, range);
-        return batch.Failed;
     }
 
     private static async Task<int> RunVotingAsync(
         VotingSimulationOptions template, string faults, SeedRange range, string? trace, CancellationToken cancellationToken)
     {
         using var file = OpenTrace(trace, range);
-        return await new VotingBatch(template with { Trace = file }, faults, range).RunAsync(cancellationToken);
+        var batch = new VotingBatch(template with { Trace = file }, faults, range);
+        await batch.SweepAsync(cancellationToken);
+        return batch.Report();
     }
 
     private static StreamWriter? OpenTrace(string? path, SeedRange range)
@@ -184,10 +170,10 @@ internal static class SimulateCommand
     }
 
     /// <summary>Runs all seeds of a batch, with a progress bar if the output is a terminal.</summary>
-    private static async Task SweepAsync(SeedSweep sweep, SeedRange range, Func<string> describe, CancellationToken cancellationToken)
+    private static async Task SweepAsync(SeedSweep sweep, Func<string> describe, CancellationToken cancellationToken)
     {
         var running = sweep.SweepAsync(cancellationToken);
-        if (Console.IsOutputRedirected || range.Count == 1)
+        if (Console.IsOutputRedirected || sweep.Seeds.Count == 1)
         {
             await running;
             return;
@@ -197,7 +183,7 @@ internal static class SimulateCommand
             .Columns(new TaskDescriptionColumn(), new ProgressBarColumn(), new PercentageColumn(), new RemainingTimeColumn())
             .StartAsync(async progress =>
             {
-                var bar = progress.AddTask("seeds", maxValue: range.Count);
+                var bar = progress.AddTask("seeds", maxValue: sweep.Seeds.Count);
                 while (!await running.EndsWithinAsync(RedrawInterval)) Update(bar);
                 Update(bar);
                 await running;
@@ -207,68 +193,6 @@ internal static class SimulateCommand
         {
             bar.Value = sweep.CompletedSeeds;
             bar.Description = describe();
-        }
-    }
-
-    private static string DescribeProgress(SimulationBatch batch) =>
-        $"{batch.Rate:F0} virtual s/s, {batch.Coverage.Elections} elections, {batch.Coverage.Truncations} truncations, "
-        + $"{batch.Coverage.CrashesMidWrite} crashes mid-write";
-
-    private static void Summarize(SimulationBatch batch, SeedRange range)
-    {
-        var coverage = batch.Coverage;
-        Console.WriteLine(
-            $"{batch.CompletedSeeds} of {range.Count} seeds ({range.First}..{range.Last}), {batch.Rate:F0} virtual seconds per second");
-        Console.WriteLine(
-            $"reached: {coverage.Elections} elections, {coverage.StepDowns} step-downs, {coverage.Commits} commits, "
-            + $"{coverage.Truncations} truncations, "
-            + $"{coverage.Faults} faults, {coverage.CrashesMidWrite} crashes mid-write, {coverage.PartitionsHealed} network faults healed, "
-            + $"{coverage.CleanStops} clean stops, {coverage.Wipes} disks lost, {coverage.DamageRefused} corrupt logs rejected, "
-            + $"{coverage.Resets} resets, {coverage.OldCopies} old copies, {coverage.Restores} restores, {coverage.HungDisks} hung disks, "
-            + $"{coverage.DuplicateWrites} retried writes, "
-            + $"{coverage.LateAcknowledgements} late disk acknowledgements, {coverage.UnneededSnapshots} unneeded snapshots, "
-            + $"{coverage.StaleLeaseDecisions} lease decisions of an earlier term, "
-            + $"{coverage.Solos} nodes that left their cluster, {coverage.AnsweredAlone} operations served by them, "
-            + $"{coverage.Snapshots} snapshots, {coverage.Installs} installed, {coverage.SnapshotsCut} interrupted, "
-            + $"{coverage.ChunksDamaged} chunks corrupted, {coverage.ChunksMisread} misread, "
-            + $"{coverage.Values.CorruptedFiles} value files corrupted, {coverage.Values.Repaired} values repaired, "
-            + $"{coverage.Values.InterruptedReclaims} power losses while space was reclaimed, "
-            + $"{coverage.Changes} membership changes, {coverage.JointChanges} voter changes, {coverage.Joins} joins, "
-            + $"{coverage.LeasesGranted} leases, {coverage.KeepAlives} keep-alives, {coverage.LeasesExpired} leases expired, "
-            + $"{coverage.Answered} operations completed, {coverage.Unknown} with an unknown outcome");
-        if (range.Count == 1 && batch.LastReport is { } report)
-            Console.WriteLine($"trace hash {report.TraceHash:x16} after {report.Steps} steps");
-    }
-
-    /// <summary>Runs the failed seed again to print its last events.</summary>
-    private static void PrintFailure(FailedSeed failed, RunSettings settings)
-    {
-        Console.WriteLine($"seed {failed.Seed} violated a guarantee: {failed.Reason}");
-        var run = new SimulationRun(settings.CreateOptions(failed.Seed) with { Trace = TextWriter.Null });
-        if (SeedSweep.FailsAgain(() => run.Execute()))
-        {
-            foreach (var line in run.Cluster.LastEvents) Console.WriteLine("  " + line);
-            Console.WriteLine(run.Cluster.Describe());
-            WriteHistoryDiagram(run, failed.Seed);
-        }
-
-        Console.WriteLine($"replay: {settings.GetReplayCommand(failed.Seed)}");
-        Console.WriteLine("To see it in the browser, add --view.");
-    }
-
-    /// <summary>Writes an HTML diagram of the client history if that history is not linearizable.</summary>
-    private static void WriteHistoryDiagram(SimulationRun run, ulong seed)
-    {
-        if (run.Linearizability is not { IsLinearizable: false } verdict) return;
-        var path = Path.GetFullPath($"history-of-seed-{seed}.html");
-        try
-        {
-            AtomicFile.Write(path, verdict.ToHtml(), isPrivate: false);
-            Console.WriteLine($"a diagram of the history: {path}");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            Console.WriteLine($"cannot write the diagram of the history to {path}: {e.Message}");
         }
     }
 }
