@@ -123,7 +123,7 @@ internal static class CommandLine
             && (MisspelledOptions.Find(parsed)
                 ?? (hasParseError ? MisspelledCommands.Find(parsed) ?? JoinErrors(parsed.Errors) : null)) is { } usageError)
         {
-            ErrorLine.Write($"{usageError} Try: {GetHelpCommand(parsed)}");
+            ErrorLine.Write($"{usageError} Try: {UsageSyntax.GetFullName(parsed.CommandResult.Command)} --help");
             return ExitCode.Usage;
         }
 
@@ -157,16 +157,6 @@ internal static class CommandLine
     }
 
     private static string JoinErrors(IEnumerable<ParseError> errors) => string.Join(" ", errors.Select(error => error.Message));
-
-    private static string GetHelpCommand(ParseResult parsed)
-    {
-        var words = "--help";
-        for (var command = parsed.CommandResult;
-            command?.Command is not (null or RootCommand);
-            command = command.Parent as System.CommandLine.Parsing.CommandResult)
-            words = $"{command.Command.Name} {words}";
-        return $"{ThisProgram.Name} {words}";
-    }
 
     /// <summary>Returns an error for an argument that contains U+FFFD, with which the runtime replaces invalid bytes, or null.</summary>
     private static string? FindUndecodedArgument(string[] args)

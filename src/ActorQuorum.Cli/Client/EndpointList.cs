@@ -23,13 +23,16 @@ internal static class EndpointList
         foreach (var variable in Variables)
         {
             if (Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text)
-                return Parse(variable, text, error => throw CommandFailedException.Usage(error));
+                return Parse(variable, text);
         }
 
         return null;
     }
 
-    public static string[] Parse(string source, string text, Action<string> reportError)
+    /// <exception cref="CommandFailedException">The text has an invalid address.</exception>
+    public static string[] Parse(string source, string text) => Parse(source, text, error => throw CommandFailedException.Usage(error));
+
+    private static string[] Parse(string source, string text, Action<string> reportError)
     {
         var words = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (words.Length is 0 or > MaxCount)

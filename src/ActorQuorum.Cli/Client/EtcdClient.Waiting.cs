@@ -62,7 +62,7 @@ internal sealed partial class EtcdClient
 
     /// <summary>Watches keys from the request's revision. If a node fails, the watch resumes on another node.</summary>
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
-        new WatchMultiplexer(_session, new()) { ReconnectTimeout = timeout }.ReadResponsesAsync(
+        new WatchMultiplexer(Session, new()) { ReconnectTimeout = timeout }.ReadResponsesAsync(
             new(request.Key.Memory, request.RangeEnd.Memory), request.StartRevision, WatchKind.Ordinary,
             request.PrevKv ? WatchDetails.PreviousValues : WatchDetails.None, cancellationToken);
 
@@ -93,9 +93,9 @@ internal sealed partial class EtcdClient
     {
         // This object tracks the session's tie to its current cluster (its "home"). The tie ends when the session switches to a cluster
         // with another ID, where the stream cannot be resumed.
-        var clusterAffinity = _session.Home.Epoch;
+        var clusterAffinity = Session.Home.Epoch;
         var rules = new CallRules(RetryMode.Stream, new(Time.GetTimestamp(), retryTimeout));
-        return TranslateAsync(_session.Runner.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
+        return TranslateAsync(Session.Runner.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
 
         Task<T> AttemptAsync(StreamAttempt attempt) => clusterAffinity.HasEnded
             ? throw new CommandFailedException($"{ClusterEpoch.EndReason}. Run the command again.")

@@ -25,13 +25,12 @@ internal sealed partial class EtcdClient(
 {
     public static readonly string NoUserAdvice = $"The cluster requires authentication: pass --user, or set {Login.Variable}.";
 
-    private readonly Session _session =
-        new([.. addresses.Select(address => new Endpoint(address, login, tls, TlsFiles.Names))], home: home);
     private readonly Stopwatch _elapsed = Stopwatch.StartNew();
 
-    public Session Session => _session;
+    public Session Session { get; } =
+        new([.. addresses.Select(address => new Endpoint(address, login, tls, TlsFiles.Names))], home: home);
 
-    public IReadOnlyList<Endpoint> Endpoints => _session.Endpoints;
+    public IReadOnlyList<Endpoint> Endpoints => Session.Endpoints;
 
     private TimeSpan Remaining => timeout - _elapsed.Elapsed is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
 
@@ -39,29 +38,8 @@ internal sealed partial class EtcdClient(
     public Task<PutResponse> PutAsync(PutRequest request) =>
         CallAsync((node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Put, null, options, request), isWrite: true);
 
-    public Task<DeleteRangeResponse> DeleteAsync(DeleteRangeRequest request) =>
-        CallAsync((node, options) => node.KV.DeleteRangeAsync(request, options), isWrite: true);
-
     public Task<RangeResponse> GetAsync(RangeRequest request) =>
         CallAsync((node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Range, null, options, request), isWrite: false);
-
-    public Task<TxnResponse> TxnAsync(TxnRequest request, bool isWrite) =>
-        CallAsync((node, options) => node.KV.TxnAsync(request, options), isWrite);
-
-    public Task<CompactionResponse> CompactAsync(CompactionRequest request) =>
-        CallAsync((node, options) => node.KV.CompactAsync(request, options), isWrite: true);
-
-    public Task<LeaseGrantResponse> LeaseGrantAsync(LeaseGrantRequest request) =>
-        CallAsync((node, options) => node.Lease.LeaseGrantAsync(request, options), isWrite: true);
-
-    public Task<LeaseRevokeResponse> LeaseRevokeAsync(LeaseRevokeRequest request) =>
-        CallAsync((node, options) => node.Lease.LeaseRevokeAsync(request, options), isWrite: true);
-
-    public Task<LeaseTimeToLiveResponse> LeaseTimeToLiveAsync(LeaseTimeToLiveRequest request) =>
-        CallAsync((node, options) => node.Lease.LeaseTimeToLiveAsync(request, options), isWrite: false);
-
-    public Task<LeaseLeasesResponse> LeaseLeasesAsync() =>
-        CallAsync((node, options) => node.Lease.LeaseLeasesAsync(new(), options), isWrite: false);
 
     /// <summary>Renews a lease once. A renewal is as safe to retry as a read.</summary>
     public Task<LeaseKeepAliveResponse> LeaseKeepAliveAsync(long id) =>
@@ -105,7 +83,7 @@ internal sealed partial class EtcdClient(
 
     public bool HasCredentials => login is not null || tls is { HasCertificate: true };
 
-    public void Dispose() => _session.Dispose();
+    public void Dispose() => Session.Dispose();
 
     /// <summary>
     /// Tries the endpoints in order until one responds. A write is retried within a write session, which numbers the writes so that the
@@ -113,7 +91,7 @@ internal sealed partial class EtcdClient(
     /// </summary>
     /// <exception cref="CommandFailedException">No endpoint responded, or the response was an error.</exception>
     public Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite) =>
-        TranslateAsync(_session.Runner.CallAsync(
+        TranslateAsync(Session.Runner.CallAsync(
             start, isWrite ? CallRules.Write(Remaining, Supervision.FailsOver) : CallRules.Read(Remaining, Supervision.FailsOver)));
 
     /// <summary>
@@ -121,7 +99,7 @@ internal sealed partial class EtcdClient(
     /// no effect.
     /// </summary>
     public Task<T> ChangeMembersAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start) =>
-        TranslateAsync(_session.Runner.CallAsync(start, CallRules.WriteOnce(Deadline.After(Remaining))));
+        TranslateAsync(Session.Runner.CallAsync(start, CallRules.WriteOnce(Deadline.After(Remaining))));
 
     private static async Task<T> TranslateAsync<T>(Task<T> call)
     {
@@ -138,7 +116,7 @@ internal sealed partial class EtcdClient(
     /// <summary>
     /// Returns the high-level store API over this client's connections. The timeout applies to each of its calls separately.
     /// </summary>
-    public QuorumStore Store() => new(new ClientGateway(_session, timeout));
+    public QuorumStore Store() => new(new ClientGateway(Session, timeout));
 
     public static CommandFailedException ToCommandFailure(CallFailedException e) => e.Failure switch
     {

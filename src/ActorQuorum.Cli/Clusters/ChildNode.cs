@@ -7,7 +7,7 @@ namespace ActorQuorum.Cli.Clusters;
 /// A child process that runs one node of <c>aq cluster</c>. Its output is relayed to the cluster's merged log, and it exits when the parent
 /// process does.
 /// </summary>
-internal sealed class ChildNode(string name, ClusterFiles files, bool debug, MergedLog log)
+internal sealed class ChildNode(string name, ClusterFiles files, bool debug)
 {
     /// <summary>A hidden option that <c>cluster</c> passes to its child processes, so that they exit when it does.</summary>
     public const string FollowInput = "--follow-stdin";
@@ -91,7 +91,6 @@ internal sealed class ChildNode(string name, ClusterFiles files, bool debug, Mer
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
         if (OperatingSystem.IsWindows()) start.StandardOutputEncoding = start.StandardErrorEncoding = RedirectedText.Utf8;
-        start.UseShellExecute = false;
         return start;
     }
 
@@ -110,10 +109,10 @@ internal sealed class ChildNode(string name, ClusterFiles files, bool debug, Mer
     private void Relay(string? line)
     {
         if (line is not null)
-            log.Relay(name, line);
+            MergedLog.Relay(name, line);
     }
 
-    private void ReportUnexpectedExit(int exitCode) => log.WriteOwnMessage(
+    private void ReportUnexpectedExit(int exitCode) => MergedLog.WriteOwnMessage(
         "WRN", $"{name} has exited ({Describe(exitCode)}). Start it again with: {files.CommandFor("start", name)}");
 
     // .NET reports a signal as 128 + signal, like a shell.

@@ -1,4 +1,3 @@
-using System.Text;
 using ActorQuorum.Cli.Certificates;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
@@ -10,7 +9,7 @@ namespace ActorQuorum.Cli.Clusters;
 /// The data directory of a local cluster. <c>cluster.conf</c> lists the members. Each node has a configuration file (<c>n1.conf</c>)
 /// and a data directory (<c>n1/</c>). Existing files are never changed.
 /// </summary>
-internal sealed class ClusterFiles
+internal sealed class ClusterFiles(string directory)
 {
     public const string DefaultDirectory = "data/cluster";
 
@@ -19,15 +18,9 @@ internal sealed class ClusterFiles
 
     private static readonly TimeSpan CertificateLifetime = TimeSpan.FromDays(365);
 
-    private readonly string _directory;
+    public string Location { get; } = Path.GetFullPath(directory);
 
-    private ClusterFiles(string directory) => _directory = directory;
-
-    public static ClusterFiles In(string directory) => new(Path.GetFullPath(directory));
-
-    public string Location => _directory;
-
-    public string GetConfigPath(string name) => Path.Combine(_directory, name + ".conf");
+    public string GetConfigPath(string name) => Path.Combine(Location, name + ".conf");
 
     /// <summary>The certificates that the cluster was created with, or null.</summary>
     public CertificatePaths? Certificates => File.Exists(Paths.Authority) ? Paths : null;
@@ -35,14 +28,14 @@ internal sealed class ClusterFiles
     /// <summary>Returns the command line that kills or starts a node of this cluster.</summary>
     public string CommandFor(string verb, string node)
     {
-        var relative = Path.GetRelativePath(Environment.CurrentDirectory, _directory);
+        var relative = Path.GetRelativePath(Environment.CurrentDirectory, Location);
         string[] words = ["cluster", verb, node];
-        return ThisProgram.FormatCommandLine(relative == DefaultDirectory ? words : [.. words, "--data-dir", _directory]);
+        return ThisProgram.FormatCommandLine(relative == DefaultDirectory ? words : [.. words, "--data-dir", Location]);
     }
 
-    private CertificatePaths Paths => new(Path.Combine(_directory, "certs"));
+    private CertificatePaths Paths => new(Path.Combine(Location, "certs"));
 
-    private string SharedConfig => Path.Combine(_directory, "cluster.conf");
+    private string SharedConfig => Path.Combine(Location, "cluster.conf");
 
     /// <summary>
     /// Reads the members from the configuration files, creating the files first if needed. A null argument means the value in the
@@ -74,7 +67,7 @@ internal sealed class ClusterFiles
     {
         try
         {
-            AtomicFile.CreateDirectory(_directory, isPrivate: false);
+            AtomicFile.CreateDirectory(Location, isPrivate: false);
             foreach (var member in members)
                 AtomicFile.Write(GetConfigPath(member.Name), NodeConfig(member.Name), isPrivate: false);
 
@@ -84,7 +77,7 @@ internal sealed class ClusterFiles
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new CommandFailedException(
-                $"cannot write the cluster's files to {_directory}: {e.Message.TrimEnd('.')}. Choose another directory with --data-dir.",
+                $"cannot write the cluster's files to {Location}: {e.Message.TrimEnd('.')}. Choose another directory with --data-dir.",
                 e);
         }
     }
@@ -100,18 +93,15 @@ internal sealed class ClusterFiles
 
     private static string MembersConfig(List<MemberContact> members)
     {
-        var text = new StringBuilder(
-                "# Written by `aq cluster`. After the first start, the nodes read the members from their data directories.\n")
-            .Append("actorquorum.cluster {\n  id = \"local\"\n  members {\n");
-        foreach (var member in members)
-            text.Append(FormattableString.Invariant(
-                $"    {member.Name} {{ peer = \"{member.PeerAddress}\", client = \"{member.ClientAddress}\" }}\n"));
-        return text.Append("  }\n}\n").ToString();
+        var lines = members.Select(
+            member => $"    {member.Name} {{ peer = \"{member.PeerAddress}\", client = \"{member.ClientAddress}\" }}\n");
+        return "# Written by `aq cluster`. After the first start, the nodes read the members from their data directories.\n"
+            + "actorquorum.cluster {\n  id = \"local\"\n  members {\n" + string.Concat(lines) + "  }\n}\n";
     }
 
     private string NodeConfig(string name)
     {
-        var data = Path.Combine(_directory, name)
+        var data = Path.Combine(Location, name)
             .Replace("\\", "\\\\")
             .Replace("\"", "\\\"");
         return $"include \"cluster.conf\"\nactorquorum.node {{ name = {name}, data-dir = \"{data}\" }}\n";
@@ -119,5 +109,5 @@ internal sealed class ClusterFiles
 
     private CommandFailedException Mismatch(string found, string remedy) => new(
         ExitCode.Usage,
-        $"{_directory} already contains a cluster with {found}: use {remedy}, choose another --data-dir, or delete that directory.");
+        $"{Location} already contains a cluster with {found}: use {remedy}, choose another --data-dir, or delete that directory.");
 }

@@ -5,27 +5,23 @@ namespace ActorQuorum.Cli.Clusters;
 /// <summary>
 /// Writes the output of all node processes of <c>aq cluster</c> to one console, and labels each line with the name and colour of its node.
 /// </summary>
-internal sealed class MergedLog
+internal static class MergedLog
 {
     /// <summary>Shown instead of a node name on messages from the <c>cluster</c> command itself.</summary>
     private const string OwnLabel = "--";
 
-    private readonly Lock _lock = new();
-    private readonly bool _coloured = Palette.IsEnabled;
+    private static readonly bool s_isColoured = Palette.IsEnabled;
 
-    public void Relay(string node, string line)
+    public static void Relay(string node, string line)
     {
         // A line that is not a log line, such as part of a stack trace, gets blank time and level columns, so that the node's name stays
         // aligned.
         Write(LogLine.TryParse(line, node, out var parsed) ? parsed : new LogLine(new string(' ', 12), "   ", node, line));
     }
 
-    public void WriteOwnMessage(string level, string text) => Write(new LogLine(LogLine.Stamp(DateTimeOffset.Now), level, OwnLabel, text));
+    public static void WriteOwnMessage(string level, string text) =>
+        Write(new LogLine(LogLine.Stamp(DateTimeOffset.Now), level, OwnLabel, text));
 
-    private void Write(LogLine line)
-    {
-        var text = _coloured ? Palette.Paint(line) : line.ToString();
-        lock (_lock)
-            Console.Out.WriteLine(text);
-    }
+    // The console's writer is synchronized, so the lines of different nodes never mix.
+    private static void Write(LogLine line) => Console.WriteLine(s_isColoured ? Palette.Paint(line) : line.ToString());
 }

@@ -21,7 +21,6 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
 
     private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(100);
 
-    private readonly MergedLog _log = new();
     private readonly Lock _lock = new();
 
     private readonly Dictionary<string, ChildNode> _children = [];
@@ -53,7 +52,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
         }
 
         service.ReportStopping();
-        _log.WriteOwnMessage("INF", "stopping all nodes");
+        MergedLog.WriteOwnMessage("INF", "stopping all nodes");
         await listening.CancelAsync();
         await StopAsync(allExited);
         return ExitCode.Ok;
@@ -137,7 +136,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _log.WriteOwnMessage("WRN", $"`aq cluster kill` and `aq cluster start` cannot reach this process: {e.Message}");
+            MergedLog.WriteOwnMessage("WRN", $"`aq cluster kill` and `aq cluster start` cannot reach this process: {e.Message}");
         }
     }
 
@@ -169,7 +168,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
 
     private void Start(string name)
     {
-        var child = new ChildNode(name, files, debug, _log);
+        var child = new ChildNode(name, files, debug);
         lock (_lock) _children[name] = child;
         child.Start();
     }

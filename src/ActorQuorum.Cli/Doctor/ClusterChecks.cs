@@ -1,3 +1,4 @@
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
@@ -20,6 +21,9 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
     /// <summary>The reported problems that have not been assigned to a check yet.</summary>
     private readonly List<StatusProblem> _unclaimedProblems =
         [.. ProblemOutput.Merge(members.Select(each => each.Status).OfType<StatusResponse>())];
+
+    public static IReadOnlyList<Check> Run(EtcdClient etcd, ExaminedMember[] members) =>
+        new ClusterChecks(members, DateTimeOffset.UtcNow, etcd.Endpoints[0].CertificateExpiry).Run();
 
     public IReadOnlyList<Check> Run()
     {

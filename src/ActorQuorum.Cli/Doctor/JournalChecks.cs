@@ -15,9 +15,7 @@ namespace ActorQuorum.Cli.Doctor;
 /// <param name="etcd">The client for the cluster at the command's endpoints.</param>
 /// <param name="named">The endpoints of other clusters that were given on the command line.</param>
 /// <param name="timeout">The timeout of each call.</param>
-/// <param name="runClusterChecks">Runs the checks of one cluster.</param>
-internal sealed class JournalChecks(
-    EtcdClient etcd, NamedClusters named, TimeSpan timeout, Func<EtcdClient, ExaminedMember[], IReadOnlyList<Check>> runClusterChecks)
+internal sealed class JournalChecks(EtcdClient etcd, NamedClusters named, TimeSpan timeout)
 {
     private const int MaxJournals = 100;
 
@@ -95,7 +93,7 @@ internal sealed class JournalChecks(
         {
             var client = connection.Connect(cluster.Name, cluster.Endpoints);
             var members = await new MemberExaminer(client, timeout).ExamineAllAsync();
-            List<Check> checks = [.. cluster.Name == connection.EntryName ? [] : runClusterChecks(client, members)];
+            List<Check> checks = [.. cluster.Name == connection.EntryName ? [] : ClusterChecks.Run(client, members)];
 
             // Warn if the map lists only one member of a multi-member cluster, which is a single point of failure. The first cluster is
             // exempt, because applications find it through their own settings instead of the map.

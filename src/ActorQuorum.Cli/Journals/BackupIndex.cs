@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.JournalFormats;
@@ -46,23 +47,15 @@ internal sealed record BackupIndex(string Id, List<string> KeyPrefixes, OrderedD
 
     public void Write(string folder)
     {
-        using var file = new AtomicFile(Path.Combine(folder, FileName));
-        using (var json = new Utf8JsonWriter(file.Stream, new() { Indented = true }))
+        var document = new JsonObject
         {
-            json.WriteObject(() =>
-            {
-                json.WriteNumber("format", Format);
-                json.WriteString("id", Id);
-                json.WriteStrings("key_prefixes", KeyPrefixes);
-                json.WritePropertyName("clusters");
-                json.WriteObjects(Endpoints, cluster =>
-                {
-                    json.WriteString("name", cluster.Key);
-                    json.WriteString("endpoints", cluster.Value);
-                });
-            });
-        }
-
+            ["format"] = Format,
+            ["id"] = Id,
+            ["key_prefixes"] = KeyPrefixes.ToJson(),
+            ["clusters"] = Endpoints.ToJson(cluster => new JsonObject { ["name"] = cluster.Key, ["endpoints"] = cluster.Value }),
+        };
+        using var file = new AtomicFile(Path.Combine(folder, FileName));
+        using (var json = new Utf8JsonWriter(file.Stream, new() { Indented = true })) document.WriteTo(json);
         file.Commit(replaces: false);
     }
 

@@ -28,9 +28,6 @@ internal sealed class ClusterOptions : IOptionGroup
         HelpName = "NAME=HOST:PORT,...",
     };
 
-    public static string[] ParseEndpoints(string source, string text) =>
-        EndpointList.Parse(source, text, error => throw CommandFailedException.Usage(error));
-
     public IEnumerable<Symbol> Symbols => [Clusters, _trustsMap];
 
     public NamedClusters GetValue(ParseResult parsed)
@@ -40,7 +37,7 @@ internal sealed class ClusterOptions : IOptionGroup
         {
             if (text.Split('=', 2) is not [var name, var list] || !PersistenceKeys.IsName(name))
                 throw CommandFailedException.Usage("--cluster needs a name and endpoints, such as second=10.0.1.1:2391.");
-            clusters[name] = ParseEndpoints("--cluster", list);
+            clusters[name] = EndpointList.Parse("--cluster", list);
         }
 
         return new(clusters, parsed.GetValue(_trustsMap));

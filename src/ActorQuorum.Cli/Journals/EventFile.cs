@@ -46,8 +46,7 @@ internal static class EventFile
             if (json.TryGetProperty("error", out _)) throw new FormatException("this event is corrupt. Repair the line, or remove it");
             var sequenceNr = Get(json, "sequence_nr", "a whole number", value => value.GetInt64());
             if (sequenceNr < 1) throw new FormatException("\"sequence_nr\" must be at least 1");
-            var payload = new Payload(
-                Get(json, "serializer_id", "a number", value => value.GetInt32()), GetText(json, "serializer_manifest"), GetPayload(json));
+            var payload = ParsePayload(json);
             var timestamp = Get(json, "timestamp", "a time such as 2026-01-31T12:00:00Z", value => ParseTime(ToText(value)));
             var tags = Get(json, "tags", "a list of strings", value => value.EnumerateArray().Select(ToText).Distinct().ToArray());
             if (tags.Length > MaxTags) throw new FormatException($"an event can have at most {MaxTags} tags");
@@ -80,10 +79,12 @@ internal static class EventFile
         var timestamp = Get(
             json, "timestamp", "a time such as 2026-01-31T12:00:00Z",
             value => DateTime.Parse(ToText(value), CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind));
-        var payload = new Payload(
-            Get(json, "serializer_id", "a number", value => value.GetInt32()), GetText(json, "serializer_manifest"), GetPayload(json));
+        var payload = ParsePayload(json);
         return new(timestamp, payload) { LastEvent = json.TryGetProperty("last_event", out _) ? GetFingerprint(json, "last_event") : null };
     }
+
+    private static Payload ParsePayload(JsonElement json) =>
+        new(Get(json, "serializer_id", "a number", value => value.GetInt32()), GetText(json, "serializer_manifest"), GetPayload(json));
 
     private static long ParseChecksum(string text) =>
         long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : throw new FormatException();

@@ -13,15 +13,9 @@ internal static class KeyRange
     /// </summary>
     public static ByteString EndOfPrefix(ByteString prefix)
     {
-        var end = prefix.ToByteArray();
-        for (var last = end.Length - 1; last >= 0; last--)
-        {
-            if (end[last] == byte.MaxValue)
-                continue;
-            end[last]++;
-            return ByteString.CopyFrom(end, 0, last + 1);
-        }
-
-        return Everything;
+        var end = prefix.Span.TrimEnd(byte.MaxValue).ToArray();
+        if (end.Length == 0) return Everything;
+        end[^1]++;
+        return ByteString.CopyFrom(end);
     }
 }

@@ -44,7 +44,7 @@ internal sealed class Keyspace
         return Default;
     }
 
-    public ByteString ToStoredKey(string key) => IsDefault ? ByteString.CopyFromUtf8(key) : Join(key);
+    public ByteString ToStoredKey(string key) => ByteString.CopyFrom([.. _prefix.Span, .. System.Text.Encoding.UTF8.GetBytes(key)]);
 
     /// <summary>Returns the key without the prefix of the namespace.</summary>
     public ByteString ToDisplayKey(ByteString stored) =>
@@ -70,6 +70,4 @@ internal sealed class Keyspace
 
     private static string NotEmpty(string key) =>
         key.Length > 0 ? key : throw CommandFailedException.Usage("KEY is empty: pass a key, or --prefix for all keys.");
-
-    private ByteString Join(string key) => ByteString.CopyFrom([.. _prefix.Span, .. System.Text.Encoding.UTF8.GetBytes(key)]);
 }

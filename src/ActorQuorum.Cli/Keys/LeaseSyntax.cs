@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Globalization;
 using ActorQuorum.Configuration.Hocon;
 
@@ -10,24 +11,14 @@ internal static class LeaseSyntax
     public static Argument<long> Id() => new("ID")
     {
         Description = "The ID of the lease, in hexadecimal.",
-        CustomParser = result =>
-        {
-            if (Parse(result.Tokens[0].Value) is { } id) return id;
-            result.AddError(InvalidId(result.Tokens[0].Value));
-            return 0;
-        },
+        CustomParser = result => ParseId(result, errorPrefix: "") ?? 0,
     };
 
     public static Option<long?> Option(string name, string description) => new(name)
     {
         Description = description,
         HelpName = "ID",
-        CustomParser = result =>
-        {
-            var id = Parse(result.Tokens[0].Value);
-            if (id is null) result.AddError($"{name}: {InvalidId(result.Tokens[0].Value)}");
-            return id;
-        },
+        CustomParser = result => ParseId(result, errorPrefix: $"{name}: "),
     };
 
     /// <summary>Creates the argument for a time to live, in seconds.</summary>
@@ -51,13 +42,14 @@ internal static class LeaseSyntax
         ? "-" + unchecked((ulong)-id).ToString("x15", CultureInfo.InvariantCulture)
         : $"{id:x16}";
 
-    private static long? Parse(string word)
+    private static long? ParseId(ArgumentResult result, string errorPrefix)
     {
+        var word = result.Tokens[0].Value;
         var isNegative = word.StartsWith('-');
-        if (!ulong.TryParse(isNegative ? word[1..] : word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id))
-            return null;
-        return id == 0 || id > long.MaxValue ? null : isNegative ? -(long)id : (long)id;
+        if (long.TryParse(isNegative ? word[1..] : word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
+            && id > 0)
+            return isNegative ? -id : id;
+        result.AddError($"{errorPrefix}'{word}' is not a lease ID such as 32695410dcc0ca06.");
+        return null;
     }
-
-    private static string InvalidId(string word) => $"'{word}' is not a lease ID such as 32695410dcc0ca06.";
 }

@@ -60,7 +60,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         }
         catch (QuorumException e)
         {
-            throw e.InnerException is CallFailedException failed ? EtcdClient.ToCommandFailure(failed) : new(ExitCode.Failed, e.Message, e);
+            throw e.InnerException is CallFailedException failed ? EtcdClient.ToCommandFailure(failed) : new(e.Message, e);
         }
         finally
         {
@@ -77,7 +77,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         if (!_signals.Requested.IsCancellationRequested) throw CreateLostException();
     }
 
-    public CommandFailedException CreateLostException() => new(ExitCode.Failed, $"lost {subject}: {Lease.Reason}");
+    public CommandFailedException CreateLostException() => new($"lost {subject}: {Lease.Reason}");
 
     /// <summary>Waits for the lock, and retries after temporary failures for as long as the lease is valid.</summary>
     private async Task<QuorumLock> WaitAsync(string name, ByteString storedName, TimeSpan limit)

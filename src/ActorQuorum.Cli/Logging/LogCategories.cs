@@ -2,6 +2,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
 using Microsoft.Extensions.Logging;
 using Serilog.Events;
+using Serilog.Extensions.Logging;
 
 namespace ActorQuorum.Cli.Logging;
 
@@ -29,14 +30,5 @@ internal static class LogCategories
         return categories.Where(category => category.Level is not null).Select(category => (category.Source, Level(category.Level!.Value)));
     }
 
-    public static LogEventLevel Level(LogLevel level) => level switch
-    {
-        LogLevel.Trace => LogEventLevel.Verbose,
-        LogLevel.Debug => LogEventLevel.Debug,
-        LogLevel.Information => LogEventLevel.Information,
-        LogLevel.Warning => LogEventLevel.Warning,
-        LogLevel.Error => LogEventLevel.Error,
-        LogLevel.Critical => LogEventLevel.Fatal,
-        _ => Serilog.Events.LevelAlias.Off,
-    };
+    public static LogEventLevel Level(LogLevel level) => level == LogLevel.None ? LevelAlias.Off : LevelConvert.ToSerilogLevel(level);
 }

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace ActorQuorum.Cli.Logging;
 
 /// <summary>The colours of log lines: one per node, bold for changes of role, yellow and red for problems.</summary>
@@ -36,11 +34,7 @@ internal static class Palette
             "DBG" or "VRB" => (Dim, Dim),
             _ => ("", ""),
         };
-        var painted = new StringBuilder();
-        Append(painted, Dim, line.Time).Append(' ');
-        Append(painted, mark, line.Mark).Append(' ');
-        Append(painted, node, line.Node).Append(' ');
-        return Append(painted, text, line.Text).ToString();
+        return new LogLine(Paint(Dim, line.Time), Paint(mark, line.Mark), Paint(node, line.Node), Paint(text, line.Text)).ToString();
     }
 
     private static string NodeColour(string node)
@@ -52,6 +46,5 @@ internal static class Palette
         return NodeColours[hash % NodeColours.Length];
     }
 
-    private static StringBuilder Append(StringBuilder painted, string colour, string text) =>
-        colour.Length == 0 ? painted.Append(text) : painted.Append(colour).Append(text).Append(Reset);
+    private static string Paint(string colour, string text) => colour.Length == 0 ? text : colour + text + Reset;
 }

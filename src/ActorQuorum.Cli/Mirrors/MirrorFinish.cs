@@ -102,7 +102,6 @@ internal sealed class MirrorFinish(MirrorSide target, TargetWriter writer, Mirro
     }
 
     private static CommandFailedException NotVerified(RequestOp change, string side) => new(
-        ExitCode.Failed,
         $"not verified: the key '{MirrorSide.NameKey(MirrorSide.GetKey(change))}' has changed in the {side}. "
         + "Stop the clients, and run this command again.");
 

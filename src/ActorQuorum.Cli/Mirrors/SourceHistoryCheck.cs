@@ -70,7 +70,6 @@ internal sealed class SourceHistoryCheck
     }
 
     private static CommandFailedException Stop(string problem) => new(
-        ExitCode.Failed,
         $"the source {problem}. The target keeps its keys. To use them, add --finish --without-source. "
         + "To mirror this source, use an empty target and a new --state.");
 
@@ -78,7 +77,6 @@ internal sealed class SourceHistoryCheck
         StopPermanently($"has a different history at revision {revision}, so it was restored or replaced");
 
     private CommandFailedException CannotProve() => new(
-        ExitCode.Failed,
         $"the source cannot show that it still has the changes up to revision {_state.Revision}, because it was compacted or restored. "
         + $"The target keeps its keys. If the source was not restored, add --continue-from {_state.Revision}. "
         + "If it was, add --finish --without-source.");

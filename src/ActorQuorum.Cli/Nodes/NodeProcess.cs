@@ -11,7 +11,7 @@ namespace ActorQuorum.Cli.Nodes;
 /// Starts and gracefully stops a Raft node together with its etcd-compatible server, inside the <c>aq</c> process. It also enables the GC
 /// and JIT tuning that only a dedicated process may apply.
 /// </summary>
-internal sealed class NodeProcess : IAsyncDisposable
+internal sealed class NodeProcess(QuorumNode node, EtcdServer server, ILogger logger, TimeSpan electionTimeout) : IAsyncDisposable
 {
     /// <summary>The start of the log line that scripts wait for.</summary>
     public const string Serving = "serving clients at";
@@ -21,23 +21,12 @@ internal sealed class NodeProcess : IAsyncDisposable
 
     private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(1);
 
-    private readonly QuorumNode _node;
-    private readonly EtcdServer _server;
-    private readonly ILogger _logger;
     private readonly IdleMemory _idleMemory = new();
     private readonly IDisposable? _compilerPriority = CompilerPriority.Start();
-    private readonly IDisposable? _collections;
-
-    private NodeProcess(QuorumNode node, EtcdServer server, ILogger logger, TimeSpan electionTimeout)
-    {
-        _collections = BackgroundCollections.Start(electionTimeout);
-        _node = node;
-        _server = server;
-        _logger = logger;
-    }
+    private readonly IDisposable? _collections = BackgroundCollections.Start(electionTimeout);
 
     /// <summary>Completes when the node has stopped. Faults if the node has failed.</summary>
-    public Task Completion => _node.Completion;
+    public Task Completion => node.Completion;
 
     /// <summary>Loads the data and opens the ports. Call <see cref="WaitUntilServingAsync"/> next.</summary>
     public static async Task<NodeProcess> StartAsync(
@@ -64,26 +53,26 @@ internal sealed class NodeProcess : IAsyncDisposable
     /// </summary>
     public async Task<bool> WaitUntilServingAsync(NodeOptions options, ServiceManager service, Task stopRequested)
     {
-        if (!_node.Replayed.IsCompleted)
+        if (!node.Replayed.IsCompleted)
         {
-            var ended = Task.WhenAny(_node.Replayed, stopRequested);
+            var ended = Task.WhenAny(node.Replayed, stopRequested);
             while (!await ended.EndsWithinAsync(ProgressPeriod))
-                if (_node.Status.GetProblem() is { } progress)
+                if (node.Status.GetProblem() is { } progress)
                     service.ReportProgress(progress);
             if (stopRequested.IsCompleted || Completion.IsCompleted) return false;
         }
 
         var self = options.Members.Single(member => member.Name == options.Name);
-        _logger.LogInformation(
+        logger.LogInformation(
             Serving + " {Client}{Tls}, peers at {Peer}",
             self.ClientAddress, options.Server.Tls is null ? "" : " with TLS", self.PeerAddress);
         if (options.Server.ListenAddresses.Count > 0)
-            _logger.LogInformation("listening for clients on {Addresses}", string.Join(", ", _server.Addresses));
-        if (_server.MonitoringAddresses.Count > 0)
-            _logger.LogInformation("serving health checks and metrics at {Addresses}", string.Join(", ", _server.MonitoringAddresses));
-        if (_server.AdminAddress is { } admin) _logger.LogInformation("serving administrative calls and metrics at {Admin}", admin);
-        if (_node.Status.GetOwnProblems().FirstOrDefault(problem => problem.Is(ProblemKind.Starting)) is { } start)
-            _logger.LogInformation("{Progress} {Remedy}", start.Description, start.Remedy);
+            logger.LogInformation("listening for clients on {Addresses}", string.Join(", ", server.Addresses));
+        if (server.MonitoringAddresses.Count > 0)
+            logger.LogInformation("serving health checks and metrics at {Addresses}", string.Join(", ", server.MonitoringAddresses));
+        if (server.AdminAddress is { } admin) logger.LogInformation("serving administrative calls and metrics at {Admin}", admin);
+        if (node.Status.GetOwnProblems().FirstOrDefault(problem => problem.Is(ProblemKind.Starting)) is { } start)
+            logger.LogInformation("{Progress} {Remedy}", start.Description, start.Remedy);
         return true;
     }
 
@@ -99,11 +88,11 @@ internal sealed class NodeProcess : IAsyncDisposable
             await DrainAsync(requestedAgain);
 
         if (await TryStopAsync(requestedAgain))
-            _logger.LogInformation("stopped");
+            logger.LogInformation("stopped");
         else if (requestedAgain.IsCompleted)
-            _logger.LogWarning("received a second stop request: exiting. The log on disk stays intact");
+            logger.LogWarning("received a second stop request: exiting. The log on disk stays intact");
         else
-            _logger.LogWarning("did not stop within {Timeout}: exiting. The log on disk stays intact", StopTimeout);
+            logger.LogWarning("did not stop within {Timeout}: exiting. The log on disk stays intact", StopTimeout);
     }
 
     /// <summary>After the node has failed, stops the server and waits for any running role script. Ignores shutdown errors.</summary>
@@ -114,8 +103,8 @@ internal sealed class NodeProcess : IAsyncDisposable
         _idleMemory.Dispose();
         _collections?.Dispose();
         _compilerPriority?.Dispose();
-        await _server.DisposeAsync();
-        await _node.DisposeAsync();
+        await server.DisposeAsync();
+        await node.DisposeAsync();
     }
 
     /// <summary>
@@ -141,12 +130,12 @@ internal sealed class NodeProcess : IAsyncDisposable
 
     private async Task<bool> TryStopAsync(Task requestedAgain)
     {
-        var stopped = Task.WhenAll(_server.StopAsync(), _node.StopAsync());
+        var stopped = Task.WhenAll(server.StopAsync(), node.StopAsync());
         await Task.WhenAny(stopped, requestedAgain).EndsWithinAsync(ScriptNoticeDelay);
-        if (!_node.ScriptsEnded.IsCompleted)
+        if (!node.ScriptsEnded.IsCompleted)
         {
-            _logger.LogInformation("waiting for a role script");
-            await Task.WhenAny(_node.ScriptsEnded, requestedAgain);
+            logger.LogInformation("waiting for a role script");
+            await Task.WhenAny(node.ScriptsEnded, requestedAgain);
         }
 
         await Task.WhenAny(stopped, requestedAgain).EndsWithinAsync(StopTimeout);
@@ -162,7 +151,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     /// </summary>
     private async Task DrainAsync(Task requestedAgain)
     {
-        _logger.LogInformation("shutdown requested");
+        logger.LogInformation("shutdown requested");
         using var cancellation = new CancellationTokenSource();
         var drained = DrainBothAsync(cancellation.Token);
         await Task.WhenAny(drained, requestedAgain);
@@ -171,8 +160,8 @@ internal sealed class NodeProcess : IAsyncDisposable
 
         async Task DrainBothAsync(CancellationToken cancellationToken)
         {
-            await _server.DrainAsync(cancellationToken);
-            await _node.DrainAsync(cancellationToken);
+            await server.DrainAsync(cancellationToken);
+            await node.DrainAsync(cancellationToken);
         }
     }
 }

@@ -43,7 +43,7 @@ internal sealed class StopRequests : IDisposable
         _readsKeyPresses = readsKeyPresses && !Console.IsInputRedirected;
         _signals =
         [
-            PosixSignalRegistration.Create(PosixSignal.SIGINT, OnInterrupt),
+            PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal),
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal),
             PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnSignal),
         ];
@@ -64,16 +64,10 @@ internal sealed class StopRequests : IDisposable
             signal.Dispose();
     }
 
-    private void OnInterrupt(PosixSignalContext context)
-    {
-        context.Cancel = true;
-        if (!_belongsToCluster)
-            Request();
-    }
-
     private void OnSignal(PosixSignalContext context)
     {
         context.Cancel = true;
+        if (_belongsToCluster && context.Signal == PosixSignal.SIGINT) return;
         Request();
     }
 

@@ -13,19 +13,10 @@ namespace ActorQuorum.Cli.Nodes;
 /// The main routine of <c>aq vote</c>: runs one node of the broadcast election, in which nodes discover each other by UDP and elect a
 /// master without Raft. <c>aq run</c> also uses it when that protocol is configured.
 /// </summary>
-internal sealed class VotingProcess
+internal sealed class VotingProcess(VotingNode node, ILogger logger)
 {
     /// <summary>How long to wait for a graceful stop. If it takes longer, the other nodes consider this node lost.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
-
-    private readonly VotingNode _node;
-    private readonly ILogger _logger;
-
-    private VotingProcess(VotingNode node, ILogger logger)
-    {
-        _node = node;
-        _logger = logger;
-    }
 
     /// <summary>Runs a node until it is asked to stop or stops by itself. Returns the exit code.</summary>
     public static async Task<int> RunAsync(VotingNodeOptions options, LoggingOptions logging, bool debug, bool belongsToCluster = false)
@@ -68,20 +59,20 @@ internal sealed class VotingProcess
 
     private async Task<int> ServeAsync(StopRequests stop, ServiceManager service)
     {
-        var name = _node.Status.Name;
-        _logger.LogInformation("{Node} is running. Press q to leave gracefully, or Ctrl-C to stop immediately", name);
+        var name = node.Status.Name;
+        logger.LogInformation("{Node} is running. Press q to leave gracefully, or Ctrl-C to stop immediately", name);
         service.ReportReady();
-        var first = await Task.WhenAny(stop.Requested, _node.Completion);
+        var first = await Task.WhenAny(stop.Requested, node.Completion);
         service.ReportStopping();
         if (first != stop.Requested)
         {
-            await WaitForStopAsync(_node.StopAsync(), stop.Requested);
+            await WaitForStopAsync(node.StopAsync(), stop.Requested);
             return await PrintStopReasonAsync();
         }
 
         var leavesGracefully = await stop.Requested == StopRequest.HandOver;
-        await WaitForStopAsync(leavesGracefully ? _node.LeaveAsync() : _node.StopAsync(), stop.RequestedAgain);
-        if (!leavesGracefully) _logger.LogInformation("{Node} stopped without notifying the other nodes. They will consider it lost", name);
+        await WaitForStopAsync(leavesGracefully ? node.LeaveAsync() : node.StopAsync(), stop.RequestedAgain);
+        if (!leavesGracefully) logger.LogInformation("{Node} stopped without notifying the other nodes. They will consider it lost", name);
         return ExitCode.Ok;
     }
 
@@ -92,9 +83,9 @@ internal sealed class VotingProcess
     private async Task WaitForStopAsync(Task stopTask, Task requestedAgain)
     {
         var ended = Task.WhenAny(stopTask, requestedAgain);
-        if (await ended.EndsWithinAsync(StopTimeout) || _node.ScriptsEnded.IsCompleted) return;
-        _logger.LogInformation("{Node} is waiting for its script. Press Ctrl-C to stop waiting", _node.Status.Name);
-        await Task.WhenAny(_node.ScriptsEnded, requestedAgain);
+        if (await ended.EndsWithinAsync(StopTimeout) || node.ScriptsEnded.IsCompleted) return;
+        logger.LogInformation("{Node} is waiting for its script. Press Ctrl-C to stop waiting", node.Status.Name);
+        await Task.WhenAny(node.ScriptsEnded, requestedAgain);
         await ended.EndsWithinAsync(StopTimeout);
     }
 
@@ -102,14 +93,14 @@ internal sealed class VotingProcess
     {
         try
         {
-            await _node.Completion;
+            await node.Completion;
             return ExitCode.Ok;
         }
         catch (VotingEndedException e)
         {
             throw new CommandFailedException(
                 e.End == VotingEnd.NameTaken ? ExitCode.NameTaken : ExitCode.NoMajority,
-                $"{_node.Status.Name} has stopped. {e.Message}",
+                $"{node.Status.Name} has stopped. {e.Message}",
                 e);
         }
         catch (Exception e) when (e is not OperationCanceledException)

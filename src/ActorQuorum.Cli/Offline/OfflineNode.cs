@@ -93,17 +93,17 @@ internal sealed class OfflineNode : IOptionGroup
     }
 
     /// <summary>Runs <paramref name="whenStopped"/>, or <paramref name="whenRunning"/> if a node has locked the data directory.</summary>
-    public static async Task<int> RunAsync(Func<int> whenStopped, Func<DataDirectoryException, Task<int>> whenRunning)
+    public static async Task RunAsync(Action whenStopped, Func<DataDirectoryException, Task> whenRunning)
     {
         try
         {
             try
             {
-                return whenStopped();
+                whenStopped();
             }
             catch (DataDirectoryException e) when (e.IsInUse)
             {
-                return await whenRunning(e);
+                await whenRunning(e);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -10,6 +10,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Server.Debug.Wire;
 using ActorQuorum.Server.Solo.Wire;
+using Grpc.Core;
 
 namespace ActorQuorum.Cli.Offline;
 
@@ -46,7 +47,7 @@ internal sealed class RunningNode : IDisposable
     /// <exception cref="CommandFailedException">The node does not respond, or a different node responds at its address.</exception>
     public async Task<DumpResponse> GetDumpAsync()
     {
-        var dump = await CallAsync(() => _endpoint.CallAsync((node, options) => node.Debug.DumpAsync(new(), options), DumpTimeout));
+        var dump = await CallAsync((node, options) => node.Debug.DumpAsync(new(), options), DumpTimeout);
         return dump.Header.MemberId == _identity.Member.Value && dump.Header.ClusterId == _identity.ClusterId
             ? dump
             : throw new CommandFailedException(
@@ -55,23 +56,22 @@ internal sealed class RunningNode : IDisposable
     }
 
     /// <exception cref="CommandFailedException">The node rejected the request, or its response was lost.</exception>
-    public Task<SoloResponse> MakeSoloAsync(ClusterIntent intent) => CallAsync(() => _endpoint.CallAsync(
+    public Task<SoloResponse> MakeSoloAsync(ClusterIntent intent) => CallAsync(
         (node, options) => intent == ClusterIntent.Fork
             ? node.Solo.MakeSoloAsync(Request, options)
             : node.Solo.RecoverAsync(new(Request) { Replace = intent == ClusterIntent.Replace }, options),
-        Timeout));
+        Timeout);
 
     /// <exception cref="CommandFailedException">The node rejected the request, or its response was lost.</exception>
-    public Task<SoloResponse> ResetAsync() =>
-        CallAsync(() => _endpoint.CallAsync((node, options) => node.Solo.ResetAsync(Request, options), Timeout));
+    public Task<SoloResponse> ResetAsync() => CallAsync((node, options) => node.Solo.ResetAsync(Request, options), Timeout);
 
     public void Dispose() => _endpoint.Dispose();
 
-    private async Task<T> CallAsync<T>(Func<Task<T>> call)
+    private async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, TimeSpan timeout)
     {
         try
         {
-            return await call();
+            return await _endpoint.CallAsync(start, timeout);
         }
         catch (CallFailedException e) when (e.Failure == CallFailure.NotSent)
         {

@@ -72,20 +72,9 @@ internal sealed class SnapshotSummary
     {
         foreach (var warning in _warnings) Console.Error.WriteLine($"WARNING. {TerminalText.Escape(warning)}");
         Field[] lines = [new("file", path), .. _fields];
-        if (format == OutputFormat.Json)
-        {
-            PrintJson();
-        }
-        else if (format == OutputFormat.Table)
-        {
-            var table = Tables.Create("what", "value");
-            foreach (var line in lines) table.AddRow(line.Name, Tables.Escape(line.ToText("u")));
-            Tables.Print(table);
-        }
-        else
-        {
-            foreach (var line in lines) TerminalText.WriteLine($"{line.Name,-9} {line.ToText("u")}");
-        }
+        if (format == OutputFormat.Json) PrintJson();
+        else if (format == OutputFormat.Table) Tables.Print(["what", "value"], lines, line => [line.Name, line.ToText("u")]);
+        else foreach (var line in lines) TerminalText.WriteLine($"{line.Name,-9} {line.ToText("u")}");
     }
 
     private void PrintJson() => JsonOutput.Print(json =>

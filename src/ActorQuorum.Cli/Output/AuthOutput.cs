@@ -17,20 +17,9 @@ internal static class AuthOutput
 
     public static void PrintNames(string column, IEnumerable<string> names, OutputFormat format)
     {
-        if (format == OutputFormat.Json)
-        {
-            JsonOutput.Print(new JsonObject { [column + "s"] = names.ToJson() });
-        }
-        else if (format == OutputFormat.Table)
-        {
-            var table = Tables.Create(column);
-            foreach (var name in names) table.AddRow(Tables.Escape(name));
-            Tables.Print(table);
-        }
-        else
-        {
-            foreach (var name in names) TerminalText.WriteLine(name);
-        }
+        if (format == OutputFormat.Json) JsonOutput.Print(new JsonObject { [column + "s"] = names.ToJson() });
+        else if (format == OutputFormat.Table) Tables.Print([column], names, name => [name]);
+        else foreach (var name in names) TerminalText.WriteLine(name);
     }
 
     public static void PrintUser(string name, IEnumerable<string> roles, OutputFormat format)
@@ -45,7 +34,7 @@ internal static class AuthOutput
         }
         else if (format == OutputFormat.Table)
         {
-            Tables.Print(Tables.Create("user", "roles").AddRow(Tables.Escape(name), Tables.Escape(string.Join(", ", roles))));
+            Tables.Print(["user", "roles"], [name], user => [user, string.Join(", ", roles)]);
         }
         else
         {
@@ -105,18 +94,9 @@ internal static class AuthOutput
         foreach (var permission in permissions.Where(CanWrite)) Console.WriteLine($"\t{Line(permission)}");
     }
 
-    private static void PrintRoleTable(string name, IReadOnlyCollection<Permission> permissions)
-    {
-        var table = Tables.Create("role", "keys", "read", "write");
-        foreach (var permission in permissions)
-        {
-            table.AddRow(
-                Tables.Escape(name), Tables.Escape(Line(permission)), CanRead(permission) ? "yes" : "no",
-                CanWrite(permission) ? "yes" : "no");
-        }
-
-        Tables.Print(table);
-    }
+    private static void PrintRoleTable(string name, IReadOnlyCollection<Permission> permissions) => Tables.Print(
+        ["role", "keys", "read", "write"], permissions,
+        permission => [name, Line(permission), CanRead(permission) ? "yes" : "no", CanWrite(permission) ? "yes" : "no"]);
 
     private static JsonObject ToJson(Permission permission)
     {

@@ -11,20 +11,15 @@ namespace ActorQuorum.Cli.Output;
 /// </summary>
 internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
 {
-    public void Write(PutResponse result) => json.WriteObject(() => WriteFields(result));
-
-    public void Write(RangeResponse result) => json.WriteObject(() => WriteFields(result));
-
-    public void Write(DeleteRangeResponse result) => json.WriteObject(() => WriteFields(result));
-
-    public void Write(CompactionResponse result) => json.WriteObject(() => WriteHeader(result.Header));
+    /// <summary>Prints one JSON object, with the fields that <paramref name="writeFields"/> writes.</summary>
+    public static void Print(Keyspace keys, Action<EtcdJson> writeFields) =>
+        JsonOutput.Print(json => json.WriteObject(() => writeFields(new(json, keys))));
 
     /// <summary>Uses the field names of etcd's Go client instead of those of the API, as <c>etcdctl watch</c> does.</summary>
-    public void Write(WatchResponse result) => json.WriteObject(() =>
+    public void WriteFields(WatchResponse result)
     {
         WriteHeader(result.Header, "Header");
-        json.WritePropertyName("Events");
-        json.WriteObjects(result.Events, change =>
+        WriteObjects("Events", result.Events, change =>
         {
             WriteNumber("type", (long)change.Type);
             WriteObject("kv", () => WriteFields(change.Kv));
@@ -33,18 +28,16 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
         json.WriteNumber("CompactRevision", result.CompactRevision);
         json.WriteBoolean("Canceled", result.Canceled);
         json.WriteBoolean("Created", result.Created);
-    });
+    }
 
-    public void Write(TxnResponse result) => json.WriteObject(() => WriteFields(result));
-
-    private void WriteFields(PutResponse result)
+    public void WriteFields(PutResponse result)
     {
         WriteHeader(result.Header);
         if (result.PrevKv is { } previous)
             WriteObject("prev_kv", () => WriteFields(previous));
     }
 
-    private void WriteFields(RangeResponse result)
+    public void WriteFields(RangeResponse result)
     {
         WriteHeader(result.Header);
         WritePairs("kvs", result.Kvs);
@@ -52,39 +45,34 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
         WriteNumber("count", result.Count);
     }
 
-    private void WriteFields(DeleteRangeResponse result)
+    public void WriteFields(DeleteRangeResponse result)
     {
         WriteHeader(result.Header);
         WriteNumber("deleted", result.Deleted);
         WritePairs("prev_kvs", result.PrevKvs);
     }
 
-    private void WriteFields(TxnResponse result)
+    public void WriteFields(TxnResponse result)
     {
         WriteHeader(result.Header);
         if (result.Succeeded) json.WriteBoolean("succeeded", true);
         if (result.Responses.Count == 0) return;
-        json.WritePropertyName("responses");
-        json.WriteObjects(result.Responses, response =>
-        {
-            WriteObject("Response", () => WriteResponse(response));
-        });
+        WriteObjects("responses", result.Responses, response => WriteObject("Response", () => WriteResponse(response)));
     }
 
     private void WriteResponse(ResponseOp response)
     {
-        switch (response.ResponseCase)
-        {
-            case ResponseOp.ResponseOneofCase.ResponseRange:
-                WriteObject("response_range", () => WriteFields(response.ResponseRange));
-                break;
-            case ResponseOp.ResponseOneofCase.ResponsePut: WriteObject("response_put", () => WriteFields(response.ResponsePut)); break;
-            case ResponseOp.ResponseOneofCase.ResponseDeleteRange:
-                WriteObject("response_delete_range", () => WriteFields(response.ResponseDeleteRange));
-                break;
-            case ResponseOp.ResponseOneofCase.ResponseTxn: WriteObject("response_txn", () => WriteFields(response.ResponseTxn)); break;
-            default: break;
-        }
+        if (response.ResponseRange is { } range) WriteObject("response_range", () => WriteFields(range));
+        if (response.ResponsePut is { } put) WriteObject("response_put", () => WriteFields(put));
+        if (response.ResponseDeleteRange is { } delete) WriteObject("response_delete_range", () => WriteFields(delete));
+        if (response.ResponseTxn is { } txn) WriteObject("response_txn", () => WriteFields(txn));
+    }
+
+    private void WriteObjects<T>(string name, IEnumerable<T> items, Action<T> writeFields)
+    {
+        json.WriteStartArray(name);
+        foreach (var item in items) json.WriteObject(() => writeFields(item));
+        json.WriteEndArray();
     }
 
     private void WriteObject(string name, Action members)
@@ -93,7 +81,7 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
         json.WriteObject(members);
     }
 
-    private void WriteHeader(ResponseHeader? header, string name = "header")
+    public void WriteHeader(ResponseHeader? header, string name = "header")
     {
         if (header is null) return;
         WriteObject(name, () =>
@@ -107,9 +95,7 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
 
     private void WritePairs(string name, RepeatedField<KeyValue> pairs)
     {
-        if (pairs.Count == 0) return;
-        json.WritePropertyName(name);
-        json.WriteObjects(pairs, WriteFields);
+        if (pairs.Count > 0) WriteObjects(name, pairs, WriteFields);
     }
 
     private void WriteFields(KeyValue pair)

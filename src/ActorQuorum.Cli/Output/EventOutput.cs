@@ -71,8 +71,12 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
                 json.WriteNumber("sequence_nr", sequenceNr);
                 json.WriteString("timestamp", $"{snapshot.Timestamp:O}");
 
-                if (snapshot.LastEvent is { } lastEvent) json.WriteNumber("last_event", lastEvent.SequenceNr);
-                if (snapshot.LastEvent is { } fingerprint) json.WriteNumber("last_writer", fingerprint.WriterHash);
+                if (snapshot.LastEvent is { } lastEvent)
+                {
+                    json.WriteNumber("last_event", lastEvent.SequenceNr);
+                    json.WriteNumber("last_writer", lastEvent.WriterHash);
+                }
+
                 json.WriteNumber("serializer_id", snapshot.Payload.SerializerId);
                 json.WriteString("serializer_manifest", snapshot.Payload.Manifest);
                 json.WriteBase64String("payload_base64", snapshot.Payload.Bytes);
@@ -130,7 +134,9 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
         }
 
         json.WriteString("timestamp", Time(stored.Timestamp));
-        json.WriteStrings("tags", stored.Tags);
+        json.WriteStartArray("tags");
+        foreach (var tag in stored.Tags) json.WriteStringValue(tag);
+        json.WriteEndArray();
         json.WriteString("manifest", stored.Manifest);
         json.WriteString("writer", stored.WriterGuid);
         json.WriteNumber("serializer_id", stored.Payload.SerializerId);

@@ -46,9 +46,7 @@ internal static class JournalOutput
         }
         else
         {
-            var table = Tables.Create("part", "count", "size");
-            sizes.ForEach(row => table.AddRow(row.Name, Show.Count(row.Count), Show.Size(row.Bytes)));
-            Tables.Print(table);
+            Tables.Print(["part", "count", "size"], sizes, row => [row.Name, Show.Count(row.Count), Show.Size(row.Bytes)]);
         }
     }
 
@@ -68,21 +66,15 @@ internal static class JournalOutput
             return;
         }
 
-        var rows = clusters.ConvertAll(string[] (cluster) =>
+        if (format == OutputFormat.Table) Tables.Print(["cluster", "slices", "former slices", "state", "endpoints"], clusters, Cells);
+        else clusters.ForEach(cluster => TerminalText.WriteLine(string.Join(", ", Cells(cluster)).TrimEnd(',', ' ')));
+
+        static string[] Cells(JournalClusterStatus cluster) =>
         [
             cluster.Name, $"{cluster.Slices}", $"{cluster.FormerSlices}",
             cluster.Problem is not null ? "failed" : cluster.PlannedSlices > 0 ? "being added" : "ok",
             string.Join(',', cluster.Endpoints),
-        ]);
-        if (format == OutputFormat.Simple)
-        {
-            rows.ForEach(row => TerminalText.WriteLine(string.Join(", ", row).TrimEnd(',', ' ')));
-            return;
-        }
-
-        var table = Tables.Create("cluster", "slices", "former slices", "state", "endpoints");
-        rows.ForEach(row => table.AddRow(Array.ConvertAll(row, Tables.Escape)));
-        Tables.Print(table);
+        ];
     }
 
     public static void PrintExport(string path, long events, long snapshots, OutputFormat format)

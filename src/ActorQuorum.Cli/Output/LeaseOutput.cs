@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using Google.Protobuf;
 
@@ -13,31 +12,28 @@ internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? Remai
     /// <summary>The line that etcdctl would print.</summary>
     public required string Plain { get; init; }
 
-    public static int Print(IReadOnlyCollection<long> ids, OutputFormat format)
+    public static void Print(IReadOnlyCollection<long> ids, OutputFormat format)
     {
         if (format == OutputFormat.Json)
-            return JsonOutput.Print(ids, id => new() { ["id"] = LeaseSyntax.FormatId(id) });
-        if (format == OutputFormat.Simple) Console.WriteLine($"found {ids.Count} leases");
-        if (format == OutputFormat.Table)
         {
-            var table = Tables.Create("id");
-            foreach (var id in ids) table.AddRow(LeaseSyntax.FormatId(id));
-            Tables.Print(table);
+            JsonOutput.Print(ids, id => new() { ["id"] = LeaseSyntax.FormatId(id) });
+        }
+        else if (format == OutputFormat.Table)
+        {
+            Tables.Print(["id"], ids, id => [LeaseSyntax.FormatId(id)]);
         }
         else
         {
+            Console.WriteLine($"found {ids.Count} leases");
             foreach (var id in ids) Console.WriteLine(LeaseSyntax.FormatId(id));
         }
-
-        return ExitCode.Ok;
     }
 
-    public int Print(OutputFormat format)
+    public void Print(OutputFormat format)
     {
-        if (format == OutputFormat.Json) return JsonOutput.Print(ToJson());
-        if (format == OutputFormat.Table) PrintTable();
+        if (format == OutputFormat.Json) JsonOutput.Print(ToJson());
+        else if (format == OutputFormat.Table) PrintTable();
         else Console.WriteLine(Plain);
-        return ExitCode.Ok;
     }
 
     private JsonObject ToJson()

@@ -20,21 +20,9 @@ internal static class MemberOutput
         + $"{Urls(member.PeerURLs)}, {Urls(member.ClientURLs)}, "
         + (member.IsLearner ? "true" : "false");
 
-    private static void PrintTable(Member[] members)
-    {
-        var table = Tables.Create("id", "name", "peers", "clients", "voter");
-        foreach (var member in members)
-        {
-            table.AddRow(
-                Show.Id(member.ID),
-                Tables.Escape(member.Name),
-                Tables.Escape(Urls(member.PeerURLs)),
-                Tables.Escape(Urls(member.ClientURLs)),
-                member.IsLearner ? "no" : "yes");
-        }
-
-        Tables.Print(table);
-    }
+    private static void PrintTable(Member[] members) => Tables.Print(
+        ["id", "name", "peers", "clients", "voter"], members,
+        member => [Show.Id(member.ID), member.Name, Urls(member.PeerURLs), Urls(member.ClientURLs), member.IsLearner ? "no" : "yes"]);
 
     private static void PrintJson(Member[] members) => JsonOutput.Print(members, member => new()
     {

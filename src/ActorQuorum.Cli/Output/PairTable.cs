@@ -2,7 +2,6 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
@@ -11,36 +10,24 @@ internal static class PairTable
 {
     private const int MaxCellLength = 60;
 
-    /// <summary>Creates a table of the non-null pairs. Returns null if there are none.</summary>
-    public static TextTable? Pairs(IReadOnlyCollection<KeyValue?> pairs, Keyspace keys)
+    /// <summary>Prints a table of the non-null pairs, if there are any, and then the summary.</summary>
+    public static void Print(IReadOnlyCollection<KeyValue?> pairs, Keyspace keys, string summary)
     {
         KeyValue[] present = [.. pairs.OfType<KeyValue>()];
-        if (present.Length == 0) return null;
-        var hasLeases = present.Any(pair => pair.Lease != 0);
-        var table = Tables.Create(["key", "value", "version", "created", "modified", .. hasLeases ? ["lease"] : Array.Empty<string>()]);
-        foreach (var pair in present)
+        if (present.Length > 0)
         {
-            string[] cells =
-            [
-                Cell(keys.ToDisplayKey(pair.Key)), Cell(pair.Value),
-                $"{pair.Version}", $"{pair.CreateRevision}", $"{pair.ModRevision}",
-                .. hasLeases ? [$"{pair.Lease:x}"] : Array.Empty<string>(),
-            ];
-            table.AddRow(cells);
+            string[] columns = ["key", "value", "version", "created", "modified"];
+            var hasLeases = present.Any(pair => pair.Lease != 0);
+            if (hasLeases) Tables.Print([.. columns, "lease"], present, pair => [.. Cells(pair), $"{pair.Lease:x}"]);
+            else Tables.Print(columns, present, Cells);
         }
 
-        return table;
-    }
-
-    public static int Print(TextTable? table, string summary)
-    {
-        if (table is not null) Tables.Print(table);
         Console.WriteLine(summary);
-        return ExitCode.Ok;
+
+        string[] Cells(KeyValue pair) =>
+            [Text(keys.ToDisplayKey(pair.Key)), Text(pair.Value), $"{pair.Version}", $"{pair.CreateRevision}", $"{pair.ModRevision}"];
     }
 
     /// <inheritdoc cref="TerminalText.Escape(ByteString, int)"/>
     public static string Text(ByteString bytes, int maxLength = MaxCellLength) => TerminalText.Escape(bytes, maxLength);
-
-    private static string Cell(ByteString bytes) => Markup.Escape(Text(bytes));
 }

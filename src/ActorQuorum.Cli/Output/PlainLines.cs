@@ -36,14 +36,10 @@ internal sealed class PlainLines(Keyspace keys) : IDisposable
         foreach (var response in result.Responses)
         {
             Line("");
-            switch (response.ResponseCase)
-            {
-                case ResponseOp.ResponseOneofCase.ResponseRange: Write(response.ResponseRange, isValueOnly: false); break;
-                case ResponseOp.ResponseOneofCase.ResponsePut: Write(response.ResponsePut); break;
-                case ResponseOp.ResponseOneofCase.ResponseDeleteRange: Write(response.ResponseDeleteRange); break;
-                case ResponseOp.ResponseOneofCase.ResponseTxn: Write(response.ResponseTxn); break;
-                default: break;
-            }
+            if (response.ResponseRange is { } range) Write(range, isValueOnly: false);
+            if (response.ResponsePut is { } put) Write(put);
+            if (response.ResponseDeleteRange is { } delete) Write(delete);
+            if (response.ResponseTxn is { } txn) Write(txn);
         }
     }
 

@@ -30,16 +30,8 @@ internal static class ProjectionOutput
             return;
         }
 
-        var table = Tables.Create("projection", "events", "state", "lag", "kept");
-        foreach (var row in rows)
-        {
-            string[] cells =
-                [row.Name, OperatorAdvice.DescribeQuery(row.Tag), row.State, $"{row.LagSeconds} s", Show.Size(row.KeptBytes)];
-            if (format == OutputFormat.Simple) TerminalText.WriteLine(string.Join(", ", cells));
-            else table.AddRow(Array.ConvertAll(cells, Tables.Escape));
-        }
-
-        if (format != OutputFormat.Simple) Tables.Print(table);
+        if (format == OutputFormat.Table) Tables.Print(["projection", "events", "state", "lag", "kept"], rows, Cells);
+        else rows.ForEach(row => TerminalText.WriteLine(string.Join(", ", Cells(row))));
         foreach (var row in rows.Where(row => row.Problem is not null))
             TerminalText.WriteLine($"{row.Name}: {row.Problem!.ReplaceLineEndings(" ")}");
     }
@@ -54,6 +46,9 @@ internal static class ProjectionOutput
                 + "removes them, so let the projection catch up before a repair.");
         }
     }
+
+    private static string[] Cells(Row row) =>
+        [row.Name, OperatorAdvice.DescribeQuery(row.Tag), row.State, $"{row.LagSeconds} s", Show.Size(row.KeptBytes)];
 
     private static Row Summarize(ProjectionReport report)
     {

@@ -15,6 +15,14 @@ internal static class Tables
     /// <summary>Escapes control characters and markup in the text of a cell.</summary>
     public static string Escape(string text) => Markup.Escape(TerminalText.Escape(text));
 
+    /// <summary>Prints a table of plain text, with one row for each item.</summary>
+    public static void Print<T>(string[] columns, IEnumerable<T> items, Func<T, string[]> getCells)
+    {
+        var table = Create(columns);
+        foreach (var item in items) table.AddRow(Array.ConvertAll(getCells(item), Escape));
+        Print(table);
+    }
+
     public static void Print(TextTable table)
     {
         var isColoured = Palette.IsEnabled;

@@ -19,11 +19,7 @@ internal sealed class TextTable(IEnumerable<TableColumn> columns)
     public IReadOnlyList<string[]> Rows => _rows;
 
     /// <param name="cells">The markup of one cell for each column.</param>
-    public TextTable AddRow(params string[] cells)
-    {
-        _rows.Add(cells);
-        return this;
-    }
+    public void AddRow(params string[] cells) => _rows.Add(cells);
 
     public void WriteTo(IAnsiConsole console)
     {

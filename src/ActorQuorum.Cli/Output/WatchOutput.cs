@@ -10,7 +10,7 @@ internal sealed class WatchOutput(OutputFormat format, Keyspace keys)
     {
         if (format == OutputFormat.Json)
         {
-            JsonOutput.Print(json => new EtcdJson(json, keys).Write(response));
+            EtcdJson.Print(keys, json => json.WriteFields(response));
             return;
         }
 

@@ -15,7 +15,7 @@ internal sealed class QuorumProcesses : ThreeProcesses
     public QuorumProcesses(string settings = "", int nodes = 3, int portOffset = 0)
     {
         _settings = settings;
-        _files = ClusterFiles.In(Files.Path);
+        _files = new ClusterFiles(Files.Path);
         Endpoints = [.. _files.GetOrCreateMembers(nodes, BasePort + portOffset).Select(member => member.ClientAddress)];
         for (var i = 1; i <= nodes; i++) File.AppendAllText(_files.GetConfigPath($"n{i}"), settings);
     }

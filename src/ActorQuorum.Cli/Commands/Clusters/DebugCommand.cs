@@ -44,7 +44,7 @@ internal static class DebugCommand
         }, OutputFormat.Table);
     }
 
-    private static async Task<Target[]> FindTargetsAsync(EtcdClient etcd, string? node)
+    private static async Task<MemberDump[]> FindTargetsAsync(EtcdClient etcd, string? node)
     {
         if (node is not null && EndpointAddress.Parse(node) is { } address) return [new("", address)];
         var members = (await etcd.MembersAsync()).Members.OrderBy(member => member.Name, StringComparer.Ordinal).ToArray();
@@ -59,22 +59,22 @@ internal static class DebugCommand
     private static bool MatchesId(ulong id, string text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var parsedId) && parsedId == id;
 
-    private static Target ToTarget(Member member) => new(
+    private static MemberDump ToTarget(Member member) => new(
         member.Name,
         EndpointAddress.Parse(member.ClientURLs.FirstOrDefault() ?? "")
             ?? throw new CommandFailedException($"{member.Name} has no valid client address (http://host:port)."));
 
-    private static async Task<MemberDump> GetDumpAsync(EtcdClient etcd, Target target)
+    private static async Task<MemberDump> GetDumpAsync(EtcdClient etcd, MemberDump target)
     {
         using var endpoint = etcd.Open(target.Address);
         try
         {
-            return new(target.Name, target.Address, await etcd.DumpAsync(endpoint), null);
+            return target with { Dump = await etcd.DumpAsync(endpoint) };
         }
         catch (CallFailedException e)
         {
             var found = e.Failure == CallFailure.WrongEndpoint ? await FindDumpAsync(etcd, target) : null;
-            return found ?? new(target.Name, target.Address, null, e.Message);
+            return found ?? target with { Reason = e.Message };
         }
     }
 
@@ -82,14 +82,14 @@ internal static class DebugCommand
     /// Tries each configured endpoint until the target member responds. This finds a member that serves dumps only at its admin
     /// address, which is not in the member list.
     /// </summary>
-    private static async Task<MemberDump?> FindDumpAsync(EtcdClient etcd, Target target)
+    private static async Task<MemberDump?> FindDumpAsync(EtcdClient etcd, MemberDump target)
     {
         foreach (var endpoint in etcd.Endpoints)
         {
             try
             {
                 var dump = await etcd.DumpAsync(endpoint);
-                if (dump.Name == target.Name) return new(target.Name, endpoint.Address, dump, null);
+                if (dump.Name == target.MemberName) return target with { Address = endpoint.Address, Dump = dump };
             }
             catch (CallFailedException)
             {
@@ -107,6 +107,4 @@ internal static class DebugCommand
             ? throw new CommandFailedException($"{only.Address}: {only.Reason}. Is this an ActorQuorum node? Check with `aq status`.")
             : ExitCode.NoQuorum;
     }
-
-    private sealed record Target(string Name, string Address);
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Doctor;
 using ActorQuorum.Cli.Invocation;
@@ -32,19 +31,16 @@ internal static class DoctorCommand
             using var etcd = client.Connect(parsed);
             var timeout = client.Timeout(parsed);
             var members = await new MemberExaminer(etcd, timeout).ExamineAllAsync();
-            List<Check> checks = [.. RunClusterChecks(etcd, members)];
+            List<Check> checks = [.. ClusterChecks.Run(etcd, members)];
 
             // Check the Akka.Persistence journals only if one of the given endpoints knows a leader and is ready (or has no readiness
             // check), because otherwise the reads would just time out.
             var membersAtEndpoints = members.Where(member => etcd.Endpoints.Any(endpoint => endpoint.Address == member.Address));
             if (membersAtEndpoints.Any(member => member is { Status.Leader: > 0, Readiness: { Failure: null } or { IsUnsupported: true } }))
-                checks.AddRange(await new JournalChecks(etcd, clusters.GetValue(parsed), timeout, RunClusterChecks).RunAsync());
+                checks.AddRange(await new JournalChecks(etcd, clusters.GetValue(parsed), timeout).RunAsync());
             DoctorOutput.Print(checks, client.Format(parsed));
             return checks.Any(check => check.Findings.Count > 0) ? ExitCode.Failed : ExitCode.Ok;
         });
         return command;
     }
-
-    private static IReadOnlyList<Check> RunClusterChecks(EtcdClient etcd, ExaminedMember[] members) =>
-        new ClusterChecks(members, DateTimeOffset.UtcNow, etcd.Endpoints[0].CertificateExpiry).Run();
 }

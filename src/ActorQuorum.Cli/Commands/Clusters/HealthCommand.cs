@@ -60,10 +60,9 @@ internal static class HealthCommand
 
         if (format == OutputFormat.Table)
         {
-            var table = Tables.Create("endpoint", state, "problem");
-            foreach (var (address, problem) in results.Select(result => (result.Address, result.Health.Failure)))
-                table.AddRow(Tables.Escape(address), problem is null ? "yes" : "no", Tables.Escape(problem ?? ""));
-            Tables.Print(table);
+            Tables.Print(
+                ["endpoint", state, "problem"], results,
+                result => [result.Address, result.Health.Failure is null ? "yes" : "no", result.Health.Failure ?? ""]);
         }
         else
         {

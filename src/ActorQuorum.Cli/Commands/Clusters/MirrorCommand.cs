@@ -71,8 +71,6 @@ internal static class MirrorCommand
             {
                 throw new CommandFailedException($"{e.Message} Check --state, and that no other mirror is running.", e);
             }
-
-            return ExitCode.Ok;
         });
         return command;
     }
@@ -140,7 +138,7 @@ internal static class MirrorCommand
             var names = new TlsSettingNames(_authority.Name, _certificate.Name, _key.Name);
             try
             {
-                var addresses = EndpointList.Parse(name, parsed.GetValue(_endpoints)!, error => throw new ArgumentException(error));
+                var addresses = EndpointList.Parse(name, parsed.GetValue(_endpoints)!);
                 var tls = TlsClient.Read(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key), names);
                 var login = parsed.GetValue(_user) is { } user ? Login.Parse(user) : null;
                 var home = new HomeCluster();

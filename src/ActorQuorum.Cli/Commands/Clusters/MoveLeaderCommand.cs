@@ -16,16 +16,12 @@ internal static class MoveLeaderCommand
 {
     public static Command Build()
     {
-        var successor = MemberSyntax.ExistingMember();
         var command = new DocumentedCommand(
-            "move-leader", "Transfers leadership to a member. The endpoints must include the current leader.", "aq member move-leader n2")
-        {
-            successor,
-        };
-        return command.WithClient(async (parsed, client) =>
+            "move-leader", "Transfers leadership to a member. The endpoints must include the current leader.", "aq member move-leader n2");
+        return command.WithArgument(MemberSyntax.ExistingMember(), async (successor, client) =>
         {
             var members = (await client.Etcd.MembersAsync(isLinearizable: true)).Members;
-            var target = MemberSyntax.Find(members, [parsed.GetRequiredValue(successor)])[0];
+            var target = MemberSyntax.Find(members, [successor])[0];
             var leader = await FindLeaderAsync(client.Etcd, members);
             try
             {

@@ -14,19 +14,15 @@ namespace ActorQuorum.Cli.Commands.Clusters;
 /// </summary>
 internal static class SnapshotCommand
 {
-    public static Command Build()
+    public static Command Build() => new DocumentedCommand(
+        "snapshot",
+        "Saves, inspects, restores and exports backups (snapshot files).",
+        "aq snapshot save backup.snap --endpoints 127.0.0.1:2392",
+        "aq snapshot status backup.snap",
+        "aq snapshot restore backup.snap -c config/n1.conf")
     {
-        var command = new DocumentedCommand(
-            "snapshot",
-            "Saves, inspects, restores and exports backups (snapshot files).",
-            "aq snapshot save backup.snap --endpoints 127.0.0.1:2392",
-            "aq snapshot status backup.snap",
-            "aq snapshot restore backup.snap -c config/n1.conf")
-        {
-            BuildSave(), BuildStatus(), SnapshotRestoreCommand.Build(), SnapshotExportCommand.Build(),
-        };
-        return command;
-    }
+        BuildSave(), BuildStatus(), SnapshotRestoreCommand.Build(), SnapshotExportCommand.Build(),
+    };
 
     private static Command BuildSave()
     {
@@ -59,13 +55,12 @@ internal static class SnapshotCommand
                 if (parsed.GetValue(offline))
                 {
                     SaveOffline(client.Options.LoadNode(parsed), path).Print(client.Format, path);
-                    return ExitCode.Ok;
+                    return;
                 }
 
                 var sources = new BackupSources(client.Etcd.Session, client.Timeout, parsed.GetValue(stale), client.Stop);
                 if (path == "-") await SnapshotDownload.PrintAsync(sources, client.Stop);
                 else (await SnapshotDownload.SaveAsync(sources, path, client.Stop)).Print(client.Format, path);
-                return ExitCode.Ok;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

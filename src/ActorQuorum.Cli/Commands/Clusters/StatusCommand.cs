@@ -172,10 +172,10 @@ internal static class StatusCommand
         };
         SpaceOutput.AddTo(json, status);
         json["version"] = Version(status);
-        if (GetLevels(status) is var (level, supported))
+        if (IsActorQuorum(status))
         {
-            json["feature_level"] = level;
-            json["supported_feature_level"] = supported;
+            json["feature_level"] = status.FeatureLevel;
+            json["supported_feature_level"] = status.SupportedFeatureLevel;
         }
 
         json["data_directory"] = status.DataDirectory;
@@ -184,23 +184,18 @@ internal static class StatusCommand
         return json;
     }
 
-    /// <summary>Returns the ActorQuorum version, or the etcd version if the server is not an ActorQuorum node.</summary>
-    private static string Version(StatusResponse status) =>
-        status.ProductVersion.Length > 0 ? status.ProductVersion : $"etcd {status.Version}";
+    private static bool IsActorQuorum(StatusResponse status) => status.ProductVersion.Length > 0;
+
+    private static string Version(StatusResponse status) => IsActorQuorum(status) ? status.ProductVersion : $"etcd {status.Version}";
 
     /// <summary>
-    /// Returns the cluster's feature level (the set of commands and formats that all members understand) and the highest level that the
-    /// node supports, or null if the server is not an ActorQuorum node.
+    /// Returns the cluster's feature level (the set of commands and formats that all members understand), and the highest level that the
+    /// node supports if that is higher.
     /// </summary>
-    private static (uint Level, uint Supported)? GetLevels(StatusResponse status) =>
-        status.ProductVersion.Length > 0 ? (status.FeatureLevel, status.SupportedFeatureLevel) : null;
-
-    private static string Level(StatusResponse status) => GetLevels(status) switch
-    {
-        null => "",
-        var (level, supported) when supported > level => $"{level} (supports {supported})",
-        var (level, _) => $"{level}",
-    };
+    private static string Level(StatusResponse status) =>
+        !IsActorQuorum(status) ? ""
+        : status.SupportedFeatureLevel > status.FeatureLevel ? $"{status.FeatureLevel} (supports {status.SupportedFeatureLevel})"
+        : $"{status.FeatureLevel}";
 
     private static string Role(StatusResponse status) => status switch
     {

@@ -48,7 +48,7 @@ internal static class ElectCommand
             await using var candidate = session.Create(parsed, client.Options, $"the election {election}", proposal);
             var key = await candidate.AcquireAsync(keys, election, Timeout.InfiniteTimeSpan);
             if (key is null) return ExitCode.Failed;
-            output.Print(key, isCount: false, isValueOnly: false);
+            output.Print(key);
             await candidate.HoldAsync();
             return ExitCode.Ok;
         });
@@ -64,8 +64,7 @@ internal static class ElectCommand
             // election's prefix but are not candidates.
             if (response.Kv.Equals(last) || !LockWaiterKey.Matches(name, response.Kv)) return;
             last = response.Kv;
-            output.Print(
-                new RangeResponse { Header = response.Header, Kvs = { response.Kv }, Count = 1 }, isCount: false, isValueOnly: false);
+            output.Print(new RangeResponse { Header = response.Header, Kvs = { response.Kv }, Count = 1 });
         }, stop);
     }
 }

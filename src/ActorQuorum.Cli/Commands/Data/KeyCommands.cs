@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
@@ -15,7 +16,6 @@ internal static class KeyCommands
     public static Command BuildPut()
     {
         var syntax = new PutSyntax();
-        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "put",
             "Sets the value of a key. The command prints OK when a majority of the nodes has written the change to disk.",
@@ -25,13 +25,12 @@ internal static class KeyCommands
             "date | aq put today --file -",
             "aq put --endpoints 127.0.0.1:2391 balance -- -5")
         {
-            syntax, namespaceOption,
+            syntax,
         };
-        return command.WithClient(async (parsed, client) =>
+        return command.WithNamespace(async (parsed, client, keys) =>
         {
-            var keys = namespaceOption.GetValue(parsed);
             var request = syntax.Read(parsed, keys);
-            return new KeyOutput(client.Format, keys).Print(await client.Etcd.PutAsync(request));
+            new KeyOutput(client.Format, keys).Print(await client.Etcd.PutAsync(request));
         });
     }
 
@@ -39,7 +38,6 @@ internal static class KeyCommands
     {
         var valueOnly = new Option<bool>("--print-value-only") { Description = "Print only the values (with the simple output format)." };
         var syntax = new RangeSyntax();
-        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "get",
             "Reads a key or a range of keys. The command prints each key on one line and its value on the next. Reads are linearizable by "
@@ -52,21 +50,19 @@ internal static class KeyCommands
             "aq get greeting --rev 7 -o json",
             "aq get greeting --serializable --endpoints 127.0.0.1:2392")
         {
-            syntax, valueOnly, namespaceOption,
+            syntax, valueOnly,
         };
-        return command.WithClient(async (parsed, client) =>
+        return command.WithNamespace(async (parsed, client, keys) =>
         {
-            var keys = namespaceOption.GetValue(parsed);
             var request = syntax.Read(parsed, keys);
             var response = await client.Etcd.GetAsync(request);
-            return new KeyOutput(client.Format, keys).Print(response, request.CountOnly, parsed.GetValue(valueOnly));
+            new KeyOutput(client.Format, keys).Print(response, request.CountOnly, parsed.GetValue(valueOnly));
         });
     }
 
     public static Command BuildDelete()
     {
         var syntax = new DeleteSyntax();
-        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "del",
             "Deletes a key or a range of keys, and prints how many were deleted.",
@@ -74,13 +70,13 @@ internal static class KeyCommands
             "aq del user/ --prefix --prev-kv",
             "aq del \"\" --prefix --namespace shop")
         {
-            syntax, namespaceOption,
+            syntax,
         };
-        return command.WithClient(async (parsed, client) =>
+        return command.WithNamespace(async (parsed, client, keys) =>
         {
-            var keys = namespaceOption.GetValue(parsed);
             var request = syntax.Read(parsed, keys);
-            return new KeyOutput(client.Format, keys).Print(await client.Etcd.DeleteAsync(request));
+            var response = await client.Etcd.CallAsync((node, options) => node.KV.DeleteRangeAsync(request, options), isWrite: true);
+            new KeyOutput(client.Format, keys).Print(response);
         });
     }
 
@@ -100,7 +96,8 @@ internal static class KeyCommands
         return command.WithClient(async (parsed, client) =>
         {
             var request = new CompactionRequest { Revision = parsed.GetRequiredValue(revision), Physical = parsed.GetValue(physical) };
-            return new KeyOutput(client.Format, Keyspace.Default).Print(await client.Etcd.CompactAsync(request), request.Revision);
+            var response = await client.Etcd.CallAsync((node, options) => node.KV.CompactAsync(request, options), isWrite: true);
+            new KeyOutput(client.Format, Keyspace.Default).Print(response, request.Revision);
         });
     }
 }

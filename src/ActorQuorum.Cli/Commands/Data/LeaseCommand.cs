@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
@@ -39,7 +40,7 @@ internal static class LeaseCommand
             async (parsed, etcd) =>
             {
                 var request = new LeaseGrantRequest { TTL = parsed.GetRequiredValue(time), ID = parsed.GetValue(id) ?? 0 };
-                var lease = await etcd.LeaseGrantAsync(request);
+                var lease = await etcd.CallAsync((node, options) => node.Lease.LeaseGrantAsync(request, options), isWrite: true);
                 return new(lease.ID, lease.TTL) { Plain = $"lease {LeaseSyntax.FormatId(lease.ID)} granted with TTL({lease.TTL}s)" };
             });
     }
@@ -52,7 +53,7 @@ internal static class LeaseCommand
             async (parsed, etcd) =>
             {
                 var lease = parsed.GetRequiredValue(id);
-                await etcd.LeaseRevokeAsync(new() { ID = lease });
+                await etcd.CallAsync((node, options) => node.Lease.LeaseRevokeAsync(new() { ID = lease }, options), isWrite: true);
                 return new(lease) { Plain = $"lease {LeaseSyntax.FormatId(lease)} revoked" };
             });
     }
@@ -81,7 +82,7 @@ internal static class LeaseCommand
                     throw new CommandFailedException($"lease {LeaseSyntax.FormatId(lease)} expired or revoked.");
                 new LeaseOutput(lease, renewed.TTL) { Plain = $"lease {LeaseSyntax.FormatId(lease)} keepalived with TTL({renewed.TTL})" }
                     .Print(client.Format);
-                if (parsed.GetValue(once)) return ExitCode.Ok;
+                if (parsed.GetValue(once)) return;
 
                 // The cap keeps the delay within what a timer supports.
                 await Task.Delay(TimeSpan.FromSeconds(Math.Min((double)renewed.TTL / KeepAlivesPerTtl, int.MaxValue / 1000)), client.Stop);
@@ -94,8 +95,8 @@ internal static class LeaseCommand
         var command = new DocumentedCommand("list", "Lists the IDs of all leases.", "aq lease list", "aq lease list -o json");
         return command.WithClient(async (_, client) =>
         {
-            var leases = await client.Etcd.LeaseLeasesAsync();
-            return LeaseOutput.Print([.. leases.Leases.Select(lease => lease.ID)], client.Format);
+            var leases = await client.Etcd.CallAsync((node, options) => node.Lease.LeaseLeasesAsync(new(), options), isWrite: false);
+            LeaseOutput.Print([.. leases.Leases.Select(lease => lease.ID)], client.Format);
         });
     }
 
@@ -111,20 +112,21 @@ internal static class LeaseCommand
         command.Aliases.Add("timetolive");
         return WithAction(command, async (parsed, etcd) =>
         {
-            var lease = await etcd.LeaseTimeToLiveAsync(new() { ID = parsed.GetRequiredValue(id), Keys = parsed.GetValue(keys) });
+            var request = new LeaseTimeToLiveRequest { ID = parsed.GetRequiredValue(id), Keys = parsed.GetValue(keys) };
+            var lease = await etcd.CallAsync((node, options) => node.Lease.LeaseTimeToLiveAsync(request, options), isWrite: false);
             var name = LeaseSyntax.FormatId(lease.ID);
             if (lease.TTL < 0) return new(lease.ID) { Plain = $"lease {name} already expired" };
-            var attached = parsed.GetValue(keys)
+            var attached = request.Keys
                 ? $", attached keys([{string.Join(' ', lease.Keys.Select(key => PairTable.Text(key)))}])"
                 : "";
             return new(lease.ID, lease.GrantedTTL, lease.TTL)
             {
-                Keys = parsed.GetValue(keys) ? lease.Keys : null,
+                Keys = request.Keys ? lease.Keys : null,
                 Plain = $"lease {name} granted with TTL({lease.GrantedTTL}s), remaining({lease.TTL}s){attached}",
             };
         });
     }
 
-    private static Command WithAction(DocumentedCommand command, Func<ParseResult, Client.EtcdClient, Task<LeaseOutput>> call) =>
+    private static Command WithAction(DocumentedCommand command, Func<ParseResult, EtcdClient, Task<LeaseOutput>> call) =>
         command.WithClient(async (parsed, client) => (await call(parsed, client.Etcd)).Print(client.Format));
 }

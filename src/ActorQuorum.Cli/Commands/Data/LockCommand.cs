@@ -48,7 +48,7 @@ internal static class LockCommand
                 });
             }
 
-            new KeyOutput(client.Format, keys).Print(key, isCount: false, isValueOnly: false);
+            new KeyOutput(client.Format, keys).Print(key);
             await lockSession.HoldAsync();
             return ExitCode.Ok;
         });

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
@@ -21,7 +22,6 @@ internal static class TxnCommand
         {
             Description = "Prompt for each part, even if standard input is not a terminal.",
         };
-        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "txn",
             "Runs an atomic transaction, such as a compare-and-swap. The transaction executes its success requests if all comparisons are "
@@ -43,13 +43,12 @@ internal static class TxnCommand
         };
         command.Add(file);
         command.Add(interactive);
-        command.Add(namespaceOption);
-        return command.WithClient(async (parsed, client) =>
+        return command.WithNamespace(async (parsed, client, keys) =>
         {
-            var keys = namespaceOption.GetValue(parsed);
             var txn = Read(parsed.GetValue(file), parsed.GetValue(interactive), keys);
 
-            return new KeyOutput(client.Format, keys).Print(await client.Etcd.TxnAsync(txn, HasWrites(txn)));
+            var response = await client.Etcd.CallAsync((node, options) => node.KV.TxnAsync(txn, options), isWrite: HasWrites(txn));
+            new KeyOutput(client.Format, keys).Print(response);
         });
     }
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
-using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Etcd;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
@@ -19,7 +19,6 @@ internal static class WatchCommand
         };
         var previous = new Option<bool>("--prev-kv") { Description = "Also print the previous value." };
         var span = new KeyRangeSyntax();
-        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "watch",
             "Prints each change to a key or a range of keys until you press Ctrl-C. If a node stops, the watch resumes on another node "
@@ -29,19 +28,45 @@ internal static class WatchCommand
             "aq watch \"\" --prefix --rev 1 -o json",
             "aq watch \"\" --prefix --namespace shop -o table")
         {
-            span, revision, previous, namespaceOption,
+            span, revision, previous,
         };
-        return command.WithClient(async (parsed, client) =>
+        return command.WithNamespace((parsed, client, keys) =>
         {
-            var keys = namespaceOption.GetValue(parsed);
             var (first, end) = span.Read(parsed, keys);
             var request = new WatchCreateRequest
             {
                 Key = first, RangeEnd = end, StartRevision = parsed.GetValue(revision), PrevKv = parsed.GetValue(previous),
             };
             if (request.StartRevision < 0) throw CommandFailedException.Usage("--rev is negative: the first revision is 1.");
-            var session = new WatchSession(client.Etcd, client.Timeout);
-            return await session.RunAsync(request, new WatchOutput(client.Format, keys).Print, client.Stop);
+            return WatchAsync(client, request, new WatchOutput(client.Format, keys));
         });
+    }
+
+    /// <summary>Prints changes until the watch is cancelled.</summary>
+    /// <exception cref="CommandFailedException">
+    /// The watch was rejected, its next revision was compacted, or no other node could resume it.
+    /// </exception>
+    private static async Task WatchAsync(ClientContext client, WatchCreateRequest request, WatchOutput output)
+    {
+        if (request.StartRevision == 0)
+        {
+            // Pin the start revision, so that the watch can resume without a gap even if its node fails before the first event.
+            var now = await client.Etcd.GetAsync(new() { Key = request.Key, RangeEnd = request.RangeEnd, CountOnly = true });
+            request.StartRevision = now.Header.Revision + 1;
+        }
+
+        try
+        {
+            await foreach (var response in client.Etcd.WatchAsync(request, client.Timeout, client.Stop)) output.Print(response);
+        }
+        catch (QuorumException e)
+        {
+            throw new CommandFailedException(e.Error == QuorumError.NoLeader ? ExitCode.NoQuorum : ExitCode.Failed, e.Message, e);
+        }
+        catch (CompactedException e)
+        {
+            throw new CommandFailedException(
+                $"{e.Message}. To start from the oldest available revision, use --rev {e.CompactedRevision}", e);
+        }
     }
 }

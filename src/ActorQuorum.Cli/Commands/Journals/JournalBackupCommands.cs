@@ -160,7 +160,7 @@ internal static class JournalBackupCommands
     /// Restores the chosen clusters. Each cluster's endpoints come from <c>--cluster</c> if given, otherwise from the node configurations
     /// if all clusters are restored at once, and otherwise from the backup.
     /// </summary>
-    private static async Task<int> RestoreAsync(
+    private static async Task RestoreAsync(
         string folder, string[] nodes, Dictionary<string, string[]> given, RestoreIntentOptions intentOptions, ClusterIntent? intent)
     {
         var index = BackupIndex.Read(folder);
@@ -185,7 +185,6 @@ internal static class JournalBackupCommands
         foreach (var (name, list) in endpoints)
             Console.WriteLine($"Applications will look for {name} at {(list.Length > 0 ? list : "no address")}.");
         Console.WriteLine("Start each node, and add the other members with `aq member add`. Then start the application.");
-        return ExitCode.Ok;
 
         SnapshotRestore CreateRestore(string name) =>
             new(new LocalFileSystem(), targets[name], OfflineNode.NewIncarnation) { Intent = intent };

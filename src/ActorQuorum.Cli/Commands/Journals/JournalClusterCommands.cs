@@ -1,6 +1,6 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
@@ -73,23 +73,21 @@ internal static class JournalClusterCommands
         };
         return options.Attach(command, async (parsed, journal) =>
         {
-            RequireNewName(journal.Router.Topology?.Map, parsed.GetRequiredValue(name), GetEndpoints(parsed));
-            await WarnIfLoginRequiredAsync(journal, parsed.GetRequiredValue(name));
+            var added = parsed.GetRequiredValue(name);
+            RequireNewName(journal.Router.Topology?.Map, added, GetEndpoints(parsed));
+            await WarnIfLoginRequiredAsync(journal, added);
             var growth = new JournalGrowth(journal.Router) { FirstEndpoints = string.Join(',', journal.Endpoints) };
             var relieved = parsed.GetValue(relieves);
-            await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', GetEndpoints(parsed)), relieved, default);
+            await growth.AddAsync(added, string.Join(',', GetEndpoints(parsed)), relieved, default);
             var clusters = JournalStatusPoll.Describe(journal.Router.Topology!);
             JournalOutput.Print(clusters, journal.Format);
             if (relieved is not null && !clusters.Exists(cluster => cluster.Name == relieved && cluster.Slices == 0))
-            {
-                var added = parsed.GetRequiredValue(name);
                 throw new CommandFailedException($"'{added}' was added before, so --relieve has no effect. Add another cluster.");
-            }
 
             ErrorLine.Write("Back up every cluster now, because earlier backups do not include the new cluster.");
         });
 
-        string[] GetEndpoints(ParseResult parsed) => ClusterOptions.ParseEndpoints("the new cluster", parsed.GetRequiredValue(endpoints));
+        string[] GetEndpoints(ParseResult parsed) => EndpointList.Parse("the new cluster", parsed.GetRequiredValue(endpoints));
     }
 
     public static DocumentedCommand BuildAccept()
@@ -106,20 +104,21 @@ internal static class JournalClusterCommands
         };
         return options.Attach(command, async (parsed, journal) =>
         {
+            var accepted = parsed.GetRequiredValue(name);
             confirmation.Require(
-                parsed, $"The journal will continue without the events that cluster '{parsed.GetRequiredValue(name)}' has lost. "
+                parsed, $"The journal will continue without the events that cluster '{accepted}' has lost. "
                 + "If that cluster is a replacement, the former cluster must be stopped permanently.");
             var recorded = GetEndpoints(parsed) is { } list ? string.Join(',', list) : null;
-            await new JournalGrowth(journal.Router).AcceptAsync(parsed.GetRequiredValue(name), recorded, CancellationToken.None);
+            await new JournalGrowth(journal.Router).AcceptAsync(accepted, recorded, CancellationToken.None);
             var clusters = await JournalStatusPoll.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
             JournalOutput.Print(clusters, journal.Format);
-            foreach (var other in clusters.Where(cluster => cluster.Name != parsed.GetRequiredValue(name) && cluster.Problem is not null))
+            foreach (var other in clusters.Where(cluster => cluster.Name != accepted && cluster.Problem is not null))
                 ErrorLine.Write($"{other.Problem!.Message.TrimEnd('.')}.");
-            RequireServing(clusters.FindAll(cluster => cluster.Name == parsed.GetRequiredValue(name)));
+            RequireServing(clusters.FindAll(cluster => cluster.Name == accepted));
         });
 
         string[]? GetEndpoints(ParseResult parsed) =>
-            parsed.GetValue(endpoints) is { } text ? ClusterOptions.ParseEndpoints("the cluster", text) : null;
+            parsed.GetValue(endpoints) is { } text ? EndpointList.Parse("the cluster", text) : null;
     }
 
     /// <summary>

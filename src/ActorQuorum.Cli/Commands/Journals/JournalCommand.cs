@@ -5,8 +5,6 @@ using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Querying;
-using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform.LocalFiles;
 using Command = System.CommandLine.Command;
 
@@ -83,7 +81,7 @@ internal static class JournalCommand
                 using var output = new AtomicFile(path, $"{path}.{Environment.ProcessId}.part");
                 var stream = new BufferedStream(output.Stream);
                 if (parsed.GetValue(eventsOnly) || !selection.IsUnfiltered(parsed))
-                    counts.Events = await selection.WriteAsync(parsed, new(open.Router, open.Format), stream, isLive: false, isExact: true);
+                    counts.Events = await selection.WriteAsync(parsed, open, stream, isLive: false, isExact: true);
                 else counts = await ExportFile.WriteAsync(open.Router, open.Snapshots, selection.GetId(parsed), stream);
                 output.Commit(replaces: false);
             }
@@ -127,20 +125,8 @@ internal static class JournalCommand
 
     private static Argument<string?> IdArgument() => new("id") { Description = "A persistence ID.", Arity = ArgumentArity.ZeroOrOne };
 
-    private static DocumentedCommand WithAction(DocumentedCommand command, OutputFormat format, Func<ParseResult, Journal, Task> run) =>
-        new JournalOptions(format) { WarnsIfEmpty = true }
-            .Attach(command, (parsed, open) => run(parsed, new(open.Router, open.Format)));
-
-    private sealed record Journal(JournalRouter Router, OutputFormat Format)
-    {
-        public MultiClusterBrowser Browser => new(Router);
-
-        /// <summary>
-        /// Creates queries that tolerate gaps in the sequence numbers, so that an operator can see and export the remaining events of a
-        /// persistence ID that has lost some.
-        /// </summary>
-        public MultiClusterQueries Query(bool isLive) => new(Router, isLive) { ToleratesHoles = true };
-    }
+    private static DocumentedCommand WithAction(DocumentedCommand command, OutputFormat format, Func<ParseResult, OpenJournal, Task> run) =>
+        new JournalOptions(format) { WarnsIfEmpty = true }.Attach(command, run);
 
     /// <summary>The options with which <c>show</c> and <c>export</c> select events, and the query that they translate to.</summary>
     private sealed class EventSelection
@@ -170,7 +156,7 @@ internal static class JournalCommand
         /// Writes the selected events and returns their number. <paramref name="isLive"/> keeps following new events, and
         /// <paramref name="isExact"/> writes the lossless export format.
         /// </summary>
-        public async Task<long> WriteAsync(ParseResult parsed, Journal journal, Stream stream, bool isLive, bool isExact)
+        public async Task<long> WriteAsync(ParseResult parsed, OpenJournal journal, Stream stream, bool isLive, bool isExact)
         {
             var id = parsed.GetValue(_id);
             var tag = parsed.GetValue(_tag);

@@ -7,6 +7,7 @@ using ActorQuorum.Cli.Output;
 using ActorQuorum.Etcd;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 
@@ -29,6 +30,14 @@ internal sealed record OpenJournal(JournalConnection Connection, OutputFormat Fo
     public JournalConnection? SnapshotConnection { get; init; }
 
     public MultiClusterSnapshots Snapshots => new(SnapshotConnection?.Router ?? Router, ChunkBytes, _ => Router);
+
+    public MultiClusterBrowser Browser => new(Router);
+
+    /// <summary>
+    /// Creates queries that tolerate gaps in the sequence numbers, so that an operator can see and export the remaining events of a
+    /// persistence ID that has lost some.
+    /// </summary>
+    public MultiClusterQueries Query(bool isLive) => new(Router, isLive) { ToleratesHoles = true };
 }
 
 /// <summary>
@@ -91,7 +100,6 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
                 if (HasSnapshots) await OtherPrefixes.WarnOfSnapshotsAsync(etcd.Store(), keys, snapshotKeys);
                 var journal = new OpenJournal(connection, _client.Format(parsed), _client.Timeout(parsed), _client.Endpoints(parsed));
                 await run(parsed, journal with { SnapshotConnection = snapshots });
-                return ExitCode.Ok;
             }
             catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException or StaleRouteException)
             {

@@ -43,7 +43,7 @@ internal static class ClusterCommand
         };
         command.SetAction((parsed, _) =>
         {
-            var files = ClusterFiles.In(parsed.GetValue(directory) ?? ClusterFiles.DefaultDirectory);
+            var files = new ClusterFiles(parsed.GetValue(directory) ?? ClusterFiles.DefaultDirectory);
             var members = files.GetOrCreateMembers(
                 InRange(parsed, nodes, PortPlan.MaxNodes),
                 InRange(parsed, basePort, PortPlan.MaxBasePort),
@@ -60,12 +60,8 @@ internal static class ClusterCommand
     {
         var node = new Argument<string>("NODE") { Description = "The name of the node, such as n3." };
         var command = new DocumentedCommand(verb, description, $"aq cluster {verb} n3") { node };
-        command.SetAction(async (parsed, _) =>
-        {
-            await ClusterControl.SendAsync(
-                parsed.GetValue(directory) ?? ClusterFiles.DefaultDirectory, $"{verb} {parsed.GetRequiredValue(node)}");
-            return ExitCode.Ok;
-        });
+        command.SetAction((parsed, _) => ClusterControl.SendAsync(
+            parsed.GetValue(directory) ?? ClusterFiles.DefaultDirectory, $"{verb} {parsed.GetRequiredValue(node)}"));
         return command;
     }
 

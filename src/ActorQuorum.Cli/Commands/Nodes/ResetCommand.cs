@@ -33,7 +33,7 @@ internal static class ResetCommand
         return command;
     }
 
-    private static int Reset(OfflineNode node, ParseResult parsed, NodeOptions options)
+    private static void Reset(OfflineNode node, ParseResult parsed, NodeOptions options)
     {
         using var store = OfflineNode.OpenStore(options);
         node.Confirm(parsed, Warning(options));
@@ -44,13 +44,12 @@ internal static class ResetCommand
             If the cluster has since been recovered or restored, add the node to the new cluster and start it with --join.
             If the cluster has no other member to readmit the node, delete {options.DataDirectory} to form a new cluster.
             """);
-        return ExitCode.Ok;
     }
 
     /// <summary>
     /// Resets a running node. Fetching its state dump first verifies that the node at the address is the one that owns the data directory.
     /// </summary>
-    private static async Task<int> ResetAsync(OfflineNode node, ParseResult parsed, NodeOptions options, RunningNode running)
+    private static async Task ResetAsync(OfflineNode node, ParseResult parsed, NodeOptions options, RunningNode running)
     {
         using var connection = running;
         await running.GetDumpAsync();
@@ -62,7 +61,6 @@ internal static class ResetCommand
             If the cluster has since been recovered or restored, stop the node, add it to the new cluster and start it with --join.
             If the cluster has no other member to readmit the node, stop it and delete {options.DataDirectory} to form a new cluster.
             """);
-        return ExitCode.Ok;
     }
 
     private static string Warning(NodeOptions options) =>

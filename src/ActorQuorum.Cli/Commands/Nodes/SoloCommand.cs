@@ -80,7 +80,7 @@ internal sealed class SoloCommand
         return command;
     }
 
-    private int ChangeStoppedNode(ParseResult parsed, NodeOptions options, ClusterIntent intent)
+    private void ChangeStoppedNode(ParseResult parsed, NodeOptions options, ClusterIntent intent)
     {
         using var store = OfflineNode.OpenStore(options);
         var state = store.Read().CheckIndex();
@@ -104,10 +104,9 @@ internal sealed class SoloCommand
             $"{options.Name} now forms cluster {identity.ClusterId:x16} alone. "
             + "Start it with the same configuration, and then add members.");
         OfflineNode.AdviseJoin(options);
-        return ExitCode.Ok;
     }
 
-    private async Task<int> ChangeRunningNodeAsync(ParseResult parsed, RunningNode running, ClusterIntent intent)
+    private async Task ChangeRunningNodeAsync(ParseResult parsed, RunningNode running, ClusterIntent intent)
     {
         using var connection = running;
         var dump = await running.GetDumpAsync();
@@ -120,6 +119,5 @@ internal sealed class SoloCommand
         Console.WriteLine(
             $"{dump.Name} now forms cluster {response.Header.ClusterId:x16} alone, in term {response.Header.RaftTerm} or later. "
             + "It is still running. You can add members now.");
-        return ExitCode.Ok;
     }
 }

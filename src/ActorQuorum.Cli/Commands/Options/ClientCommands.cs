@@ -1,5 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
 
 namespace ActorQuorum.Cli.Commands.Options;
@@ -31,4 +32,19 @@ internal static class ClientCommands
                 return ExitCode.Ok;
             },
             defaultFormat);
+
+    /// <summary>Adds <c>--namespace</c> and the <see cref="ClientOptions"/> to a command, and an action on that namespace.</summary>
+    public static Command WithNamespace(this Command command, Func<ParseResult, ClientContext, Keyspace, Task> action)
+    {
+        var option = new NamespaceOption();
+        command.Add(option);
+        return command.WithClient((parsed, client) => action(parsed, client, option.GetValue(parsed)));
+    }
+
+    /// <summary>Adds a command's only argument and the <see cref="ClientOptions"/>, and an action on the argument's value.</summary>
+    public static Command WithArgument(this Command command, Argument<string> argument, Func<string, ClientContext, Task> action)
+    {
+        command.Add(argument);
+        return command.WithClient((parsed, client) => action(parsed.GetRequiredValue(argument), client));
+    }
 }

@@ -8,31 +8,27 @@ namespace ActorQuorum.Cli.Commands.Options;
 internal sealed class DurationOption : Option<TimeSpan?>
 {
     private readonly TimeSpan _default;
-    private readonly TimeSpan _min;
-    private readonly TimeSpan _max;
 
     /// <remarks>Pass <see cref="Timeout.InfiniteTimeSpan"/> as the default value for "no limit".</remarks>
     public DurationOption(string name, string description, TimeSpan defaultValue, TimeSpan? min = null, TimeSpan? max = null)
         : base(name)
     {
         _default = defaultValue;
-        _min = min ?? TimeSpan.FromMilliseconds(1);
-        _max = max ?? TimeSpan.FromHours(1);
         Description = $"{description} [default: {Show(defaultValue)}].";
         HelpName = "TIME";
-        CustomParser = Parse;
+        CustomParser = result => Parse(result, min ?? TimeSpan.FromMilliseconds(1), max ?? TimeSpan.FromHours(1));
     }
 
     public TimeSpan GetValue(ParseResult parsed) => parsed.GetValue(this) ?? _default;
 
-    private TimeSpan? Parse(ArgumentResult result)
+    private TimeSpan? Parse(ArgumentResult result, TimeSpan min, TimeSpan max)
     {
         var text = result.Tokens[0].Value;
         var withUnit = text.Length > 0 && char.IsAsciiDigit(text[^1]) && !text.Contains(':') ? text + "s" : text;
         if (!Durations.TryParse(withUnit, out var duration))
             result.AddError($"{Name}: '{text}' is not a duration such as 500ms, 10s, 2m or 1h.");
-        else if (duration < _min || duration > _max)
-            result.AddError($"{Name} {text} is out of range: {Show(_min)} to {Show(_max)}.");
+        else if (duration < min || duration > max)
+            result.AddError($"{Name} {text} is out of range: {Show(min)} to {Show(max)}.");
         return duration;
     }
 

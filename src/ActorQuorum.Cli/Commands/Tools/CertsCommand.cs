@@ -67,7 +67,6 @@ internal static class CertsCommand
             try
             {
                 Create(parsed.GetRequiredValue(directory), members, names, lifetime);
-                return ExitCode.Ok;
             }
             catch (Exception e) when (CertificateFile.IsUnreadable(e))
             {

@@ -20,11 +20,8 @@ internal static class CompletionCommand
         {
             shell,
         };
-        command.SetAction((parsed, _) =>
-        {
-            Console.Out.Write(CompletionScript.For(parsed.GetRequiredValue(shell), ThisProgram.FormatCommandLine()));
-            return Task.FromResult(ExitCode.Ok);
-        });
+        command.SetAction(
+            parsed => Console.Out.Write(CompletionScript.For(parsed.GetRequiredValue(shell), ThisProgram.FormatCommandLine())));
         return command;
     }
 }

@@ -27,27 +27,15 @@ internal static class RoleCommand
 
     public static Argument<string> Name() => new("ROLE") { Description = "The name of the role." };
 
-    private static Command BuildAdd()
-    {
-        var role = Name();
-        var command = new DocumentedCommand("add", "Adds a role without permissions.", "aq role add shop") { role };
-        return command.WithClient((parsed, client) =>
-        {
-            var name = parsed.GetRequiredValue(role);
-            return client.ChangeAuthAsync((auth, options) => auth.RoleAddAsync(new() { Name = name }, options), $"Role {name} created");
-        });
-    }
+    private static Command BuildAdd() =>
+        new DocumentedCommand("add", "Adds a role without permissions.", "aq role add shop")
+            .WithArgument(Name(), (name, client) =>
+                client.ChangeAuthAsync((auth, options) => auth.RoleAddAsync(new() { Name = name }, options), $"Role {name} created"));
 
-    private static Command BuildDelete()
-    {
-        var role = Name();
-        var command = new DocumentedCommand("delete", "Deletes a role, and removes it from all users.", "aq role delete shop") { role };
-        return command.WithClient((parsed, client) =>
-        {
-            var name = parsed.GetRequiredValue(role);
-            return client.ChangeAuthAsync((auth, options) => auth.RoleDeleteAsync(new() { Role = name }, options), $"Role {name} deleted");
-        });
-    }
+    private static Command BuildDelete() =>
+        new DocumentedCommand("delete", "Deletes a role, and removes it from all users.", "aq role delete shop")
+            .WithArgument(Name(), (name, client) =>
+                client.ChangeAuthAsync((auth, options) => auth.RoleDeleteAsync(new() { Role = name }, options), $"Role {name} deleted"));
 
     private static Command BuildList() =>
         new DocumentedCommand("list", "Lists the roles.", "aq role list", "aq role list -o json").WithClient(async (_, client) =>
@@ -58,15 +46,10 @@ internal static class RoleCommand
 
     private static Command BuildShow()
     {
-        var role = Name();
-        var command = new DocumentedCommand("show", "Shows the permissions of a role.", "aq role show shop", "aq role show shop -o table")
-        {
-            role,
-        };
+        var command = new DocumentedCommand("show", "Shows the permissions of a role.", "aq role show shop", "aq role show shop -o table");
         command.Aliases.Add("get");
-        return command.WithClient(async (parsed, client) =>
+        return command.WithArgument(Name(), async (name, client) =>
         {
-            var name = parsed.GetRequiredValue(role);
             var response = await client.ReadAuthAsync((auth, options) => auth.RoleGetAsync(new() { Role = name }, options));
             AuthOutput.PrintRole(name, response.Perm, client.Format);
         });
@@ -76,7 +59,6 @@ internal static class RoleCommand
     {
         var role = Name();
         var keys = new KeyRangeSyntax();
-        var namespaceOption = new NamespaceOption();
         var access = new Argument<string>("ACCESS") { Description = $"{Read} (includes watch), {Write} (includes delete) or {ReadWrite}." };
         access.AcceptOnlyFromAmong(Read, Write, ReadWrite);
         var command = new DocumentedCommand(
@@ -86,13 +68,13 @@ internal static class RoleCommand
             "aq role grant shop read settings",
             "aq role grant shop readwrite \"\" --prefix --namespace shop")
         {
-            role, access, keys, namespaceOption,
+            role, access, keys,
         };
         command.Aliases.Add("grant-permission");
-        return command.WithClient((parsed, client) =>
+        return command.WithNamespace((parsed, client, keyspace) =>
         {
             var name = parsed.GetRequiredValue(role);
-            var (first, end) = keys.Read(parsed, namespaceOption.GetValue(parsed));
+            var (first, end) = keys.Read(parsed, keyspace);
             var permission = new Permission { PermType = ParseAccess(parsed.GetRequiredValue(access)), Key = first, RangeEnd = end };
             return client.ChangeAuthAsync((auth, options) => auth.RoleGrantPermissionAsync(
                 new() { Name = name, Perm = permission }, options), $"Role {name} updated");
@@ -103,20 +85,19 @@ internal static class RoleCommand
     {
         var role = Name();
         var keys = new KeyRangeSyntax();
-        var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(
             "revoke",
             "Revokes a permission from a role. The range must be the same as in `aq role grant`.",
             "aq role revoke shop shop/ --prefix",
             "aq role revoke shop settings")
         {
-            role, keys, namespaceOption,
+            role, keys,
         };
         command.Aliases.Add("revoke-permission");
-        return command.WithClient((parsed, client) =>
+        return command.WithNamespace((parsed, client, keyspace) =>
         {
             var name = parsed.GetRequiredValue(role);
-            var (first, end) = keys.Read(parsed, namespaceOption.GetValue(parsed));
+            var (first, end) = keys.Read(parsed, keyspace);
             return client.ChangeAuthAsync((auth, options) => auth.RoleRevokePermissionAsync(new() { Role = name, Key = first,
                 RangeEnd = end }, options),
                 $"Permission of {(end.IsEmpty ? "key" : "range")} {AuthOutput.FormatRange(first, end)} is revoked from role {name}");

@@ -58,18 +58,14 @@ internal static class UserCommand
 
     private static Command BuildPassword()
     {
-        var user = NewPassword();
         var command = new DocumentedCommand(
             "password",
             "Changes the password of a user. If you omit the password, the command prompts for it or reads it from standard input.",
             "aq user password alice",
-            "aq user password alice < password.txt")
+            "aq user password alice < password.txt");
+        return command.WithArgument(NewPassword(), (user, client) =>
         {
-            user,
-        };
-        return command.WithClient((parsed, client) =>
-        {
-            var (name, password) = Login.Split(parsed.GetRequiredValue(user));
+            var (name, password) = Login.Split(user);
             var request = new AuthUserChangePasswordRequest
             {
                 Name = name, Password = password ?? PasswordPrompt.AskForNewPassword(name),
@@ -78,16 +74,9 @@ internal static class UserCommand
         });
     }
 
-    private static Command BuildDelete()
-    {
-        var user = Name();
-        var command = new DocumentedCommand("delete", "Deletes a user.", "aq user delete alice") { user };
-        return command.WithClient((parsed, client) =>
-        {
-            var name = parsed.GetRequiredValue(user);
-            return client.ChangeAuthAsync((auth, options) => auth.UserDeleteAsync(new() { Name = name }, options), $"User {name} deleted");
-        });
-    }
+    private static Command BuildDelete() =>
+        new DocumentedCommand("delete", "Deletes a user.", "aq user delete alice").WithArgument(Name(), (name, client) =>
+            client.ChangeAuthAsync((auth, options) => auth.UserDeleteAsync(new() { Name = name }, options), $"User {name} deleted"));
 
     private static Command BuildList() =>
         new DocumentedCommand("list", "Lists the users.", "aq user list", "aq user list -o json").WithClient(async (_, client) =>
@@ -98,15 +87,10 @@ internal static class UserCommand
 
     private static Command BuildShow()
     {
-        var user = Name();
-        var command = new DocumentedCommand("show", "Shows the roles of a user.", "aq user show alice", "aq user show alice -o json")
-        {
-            user,
-        };
+        var command = new DocumentedCommand("show", "Shows the roles of a user.", "aq user show alice", "aq user show alice -o json");
         command.Aliases.Add("get");
-        return command.WithClient(async (parsed, client) =>
+        return command.WithArgument(Name(), async (name, client) =>
         {
-            var name = parsed.GetRequiredValue(user);
             var response = await client.ReadAuthAsync((auth, options) => auth.UserGetAsync(new() { Name = name }, options));
             AuthOutput.PrintUser(name, response.Roles, client.Format);
         });

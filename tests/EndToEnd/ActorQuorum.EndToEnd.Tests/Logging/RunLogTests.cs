@@ -30,7 +30,7 @@ public sealed class RunLogTests
     public async Task Cluster_logs_a_role_change_once()
     {
         using var folder = new ScratchFolder();
-        ClusterFiles.In(folder.Path).GetOrCreateMembers(1, FreePorts.BasePort());
+        new ClusterFiles(folder.Path).GetOrCreateMembers(1, FreePorts.BasePort());
         await File.AppendAllTextAsync(Path.Combine(folder.Path, "cluster.conf"), NamedLoggerTests.LoggerLine);
         await using var process = CliProcess.Start("cluster", "--data-dir", folder.Path);
         await process.WaitForOutputAsync("→ Leader");
