@@ -39,9 +39,7 @@ internal sealed class CoalescedRead(QuorumStore store, KeyInterval keys)
             {
                 callers.SetResult(await store.RangeAsync(StoreReader.Request(keys, 0), CancellationToken.None).AnyContext());
             }
-#pragma warning disable CA1031 // The callers get the exception.
             catch (Exception failure)
-#pragma warning restore CA1031
             {
                 callers.SetException(failure);
 

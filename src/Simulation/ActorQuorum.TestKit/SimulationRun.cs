@@ -53,7 +53,7 @@ public sealed class SimulationRun
     private readonly CompactionOptions? _compaction;
     private readonly List<Operation<KeyValueInput, KeyValueOutput>> _history = [];
     private readonly List<SimulatedClient> _clients = [];
-    private readonly List<SimulatedLeaseClient> _leaseClients = [];
+    private readonly List<SimulatedLeaseHolder> _leaseClients = [];
     private readonly List<SimulatedWatcher> _watchers = [];
     private readonly List<IWorkload> _workloads = [];
     private readonly BestMemberLeads? _priorityInvariant;
@@ -138,7 +138,7 @@ public sealed class SimulationRun
     public SimulationReport Execute(CancellationToken cancellationToken = default)
     {
         var random = new SplitMix64(_options.Seed ^ 0xC11E_4275);
-        var clients = MinClients << (int)random.Below(ClientDoublings);
+        var clients = MinClients * random.PickPowerOfTwo(ClientDoublings);
         for (var number = 1; number <= clients; number++)
         {
             var meanPause = TimeSpan.FromSeconds((double)clients / _options.OperationsPerSecond);
@@ -194,7 +194,7 @@ public sealed class SimulationRun
         var random = new SplitMix64(_options.Seed ^ 0x1EA5_E000);
         for (var number = 1; number <= LeaseHolders; number++)
         {
-            _leaseClients.Add(new SimulatedLeaseHolder(Cluster, random, number));
+            _leaseClients.Add(new(Cluster, random, number));
             _leaseClients[^1].Start();
         }
     }
@@ -216,7 +216,7 @@ public sealed class SimulationRun
         Cluster.Network.CorruptedPerThousand = (int)random.Below(MaxCorruptChunksPerThousand);
 
         // Each misread chunk wastes a whole snapshot transfer, so half of the seeds have none.
-        Cluster.Network.MisreadPerThousand = random.Below(2) == 0 ? 0 : (int)random.Below(MaxMisreadChunksPerThousand);
+        Cluster.Network.MisreadPerThousand = random.OneIn(2) ? 0 : (int)random.Below(MaxMisreadChunksPerThousand);
     }
 
     /// <summary>Periodically compacts the MVCC history as a client would, through each node in turn, until the clients stop.</summary>
@@ -247,10 +247,9 @@ public sealed class SimulationRun
         {
             return recorder.End(violation);
         }
-#pragma warning disable CA1031 // Any other exception is a failure of the run as well.
         catch (Exception failure) when (failure is not OperationCanceledException)
-#pragma warning restore CA1031
         {
+            // Any other exception is a failure of the run as well.
             return recorder.End(new(failure.GetType().Name, failure.Message));
         }
     }

@@ -53,14 +53,14 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
         if (Serialize(message, description) is not { } serialized) return;
         if (target.Process is not { IsStopped: false } process || Links.IsCut(source, target.Name) || Links.Chance(Links.LostPerThousand))
         {
-            simulation.Trace.Add(simulation.Now, TraceKind.Fault, $"lost {description}");
+            simulation.Trace.Add(TraceKind.Fault, $"lost {description}");
             return;
         }
 
         process.After(Links.RandomDelay(source, target.Name), () =>
         {
             var isCut = Links.IsCut(source, target.Name);
-            simulation.Trace.Add(simulation.Now, isCut ? TraceKind.Fault : TraceKind.Delivery, isCut ? $"lost {description}" : description);
+            simulation.Trace.Add(isCut ? TraceKind.Fault : TraceKind.Delivery, isCut ? $"lost {description}" : description);
             if (!isCut && Deserialize(serialized, description) is { } deserialized) Deliver(target, to, deserialized, sender);
         });
     }
@@ -78,10 +78,9 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
         {
             return convert();
         }
-#pragma warning disable CA1031 // A serializer can throw any exception, and it must be reported to the test.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // A serializer can throw any exception, and it must be reported to the test.
             fail($"the message cannot be serialized ({description}): {cause.Message}");
             return null;
         }

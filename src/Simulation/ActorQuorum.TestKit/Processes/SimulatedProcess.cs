@@ -31,13 +31,6 @@ internal sealed class SimulatedProcess
     private static readonly Config Default = ConfigurationFactory.Default();
     private static readonly BootstrapSetup Settings = CreateSetup(ConfigurationFactory.Empty, ConfigurationFactory.Empty);
 
-    /// <summary>
-    /// The process that is running or starting on this thread. Akka creates executors and schedulers through reflection, so they
-    /// read their process from this field instead of a constructor argument.
-    /// </summary>
-    [ThreadStatic]
-    private static SimulatedProcess? s_current;
-
     private readonly Simulation _simulation;
     private readonly long _nodeNumber;
     private readonly Func<TimeSpan>? _maxTurnDelay;
@@ -58,12 +51,10 @@ internal sealed class SimulatedProcess
     public SimulatedProcess(
         Simulation simulation, long node, DriftingClock clock, Func<TimeSpan>? maxTurnDelay = null,
         string name = "actorquorum", BootstrapSetup? settings = null, Setup? extraSetup = null)
+        : this(simulation, clock)
     {
-        _simulation = simulation;
         _nodeNumber = node;
         _maxTurnDelay = maxTurnDelay;
-        Clock = clock;
-        clock.Process = this;
 
         // Make Akka resolve type names in this assembly's load context, because a test may have loaded a second copy of the
         // assembly.
@@ -75,16 +66,16 @@ internal sealed class SimulatedProcess
         AkkaInternals.Check(System);
     }
 
-    /// <summary>The process that is running on this thread, or null.</summary>
-    internal static SimulatedProcess? Running
-    {
-        get => s_current;
-        set => s_current = value;
-    }
+    /// <summary>
+    /// The process that is running or starting on this thread, or null. Akka creates executors and schedulers through reflection, so they
+    /// read their process from here instead of a constructor argument.
+    /// </summary>
+    [field: ThreadStatic]
+    internal static SimulatedProcess? Running { get; set; }
 
     /// <summary>The process for which Akka creates an executor or a scheduler.</summary>
     internal static SimulatedProcess Current =>
-        s_current ?? throw new InvalidOperationException("no simulated process runs on this thread");
+        Running ?? throw new InvalidOperationException("no simulated process runs on this thread");
 
     public ActorSystem System { get; }
 
@@ -163,7 +154,7 @@ internal sealed class SimulatedProcess
         action();
     }
 
-    public void Trace(TraceKind kind, long detail = 0) => _simulation.Trace.Add(_simulation.Now, kind, _nodeNumber, detail);
+    public void Trace(TraceKind kind, long detail = 0) => _simulation.Trace.Add(kind, _nodeNumber, detail);
 
     public void After(TimeSpan delay, Action action)
     {
@@ -176,7 +167,7 @@ internal sealed class SimulatedProcess
         if (Accepts?.Invoke(mailbox) == false) return;
         var maxDelay = _maxTurnDelay?.Invoke() ?? TimeSpan.Zero;
         if (maxDelay == TimeSpan.Zero) _simulation.Schedule(this, mailbox);
-        else _simulation.After(_simulation.Random.Between(TimeSpan.Zero, maxDelay), () => RunMailbox(mailbox));
+        else _simulation.After(_simulation.Random.Below(maxDelay), () => RunMailbox(mailbox));
     }
 
     /// <summary>Runs a mailbox, unless the process has ended or is paused.</summary>
@@ -236,10 +227,10 @@ internal sealed class SimulatedProcess
     /// <summary>Sets the running process of the current thread until it is disposed.</summary>
     private readonly struct Scope : IDisposable
     {
-        private readonly SimulatedProcess? _previous = s_current;
+        private readonly SimulatedProcess? _previous = Running;
 
-        public Scope(SimulatedProcess process) => s_current = process;
+        public Scope(SimulatedProcess process) => Running = process;
 
-        public void Dispose() => s_current = _previous;
+        public void Dispose() => Running = _previous;
     }
 }

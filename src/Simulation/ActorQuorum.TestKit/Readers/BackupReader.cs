@@ -1,8 +1,6 @@
-using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Invariants.Replication;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Programs;
 
@@ -24,10 +22,10 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
     private int _activeBackups;
     private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(slowReads.Random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Start() => cluster.Simulation.After(slowReads.Random.Below(s_maxPause), () =>
     {
         if (_isStopped) return;
-        var node = cluster.Nodes[(int)slowReads.Random.Below(cluster.Nodes.Count)];
+        var node = slowReads.Random.Pick(cluster.Nodes);
         if (node.IsRunning) node.Actors!.Export(new(export => Begin(node, export), static (_, _) => { }));
         Start();
     });
@@ -41,15 +39,7 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
     private static string ComputeDigest(byte[] backup)
     {
         var disk = SimulatedDisk.Restore(seed: 0, new Dictionary<string, byte[]> { [FileName] = backup });
-        var store = new KeyValueStore();
-        using var reader = new SnapshotReader(disk.OpenRead(FileName), FileName, withHash: true);
-        var restore = store.BeginRestore();
-        SnapshotFile.ReadState(reader, restore, null, []);
-        restore.Install();
-
-        // Undo any bit flip that a fault has made in the node's memory, because the log does not contain it.
-        MemoryCorruption.Repair(store);
-        return ContentDigest.Compute(store.View);
+        return SnapshotEqualsLog.ReadDigest(FileName, disk.OpenRead(FileName), values: null);
     }
 
     private void Begin(SimulatedNode node, SnapshotExport export)

@@ -60,18 +60,14 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         return cluster.Programs.Skip(first).Concat(cluster.Programs.Take(first)).Any(program => TryBegin(fault, program, site: null));
     }
 
-    public void OnCalling(string program, CallSite site) => OnCall(program, site, hasSucceeded: false);
-
-    public void OnSucceeded(string program, CallSite site) => OnCall(program, site, hasSucceeded: true);
-
-    public void OnFailed(string program, QuorumError error)
+    public void OnFailed(QuorumError error)
     {
         if (!IsRecording) return;
         if (error == QuorumError.OutcomeUnknown) Coverage.UnknownOutcomes++;
         if (error is QuorumError.TimedOut or QuorumError.NoLeader or QuorumError.LeaderUnreachable) Coverage.Timeouts++;
     }
 
-    public void OnLockLost(string program)
+    public void OnLockLost()
     {
         if (IsRecording) Coverage.LostLocks++;
     }
@@ -91,7 +87,7 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
 
     private SimulatedProgram? Find(string name) => cluster.Programs.FirstOrDefault(program => program.Name == name);
 
-    private void OnCall(string name, CallSite site, bool hasSucceeded)
+    public void OnCall(string name, CallSite site, bool hasSucceeded)
     {
         if (Find(name) is not { } program) return;
         HasSeenCalls = true;
@@ -133,7 +129,7 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
 
         // Each order of magnitude is equally likely, because nothing says how long the program's other work takes.
         static TimeSpan ChooseDelay(SplitMix64 random) =>
-            random.Between(TimeSpan.Zero, s_minDelay * (1 << (int)random.Below(MaxDelayDoublings)));
+            random.Below(s_minDelay * random.PickPowerOfTwo(MaxDelayDoublings));
     }
 
     private bool TryBegin(PlannedFault fault, SimulatedProgram program, CallSite? site)

@@ -107,16 +107,15 @@ internal sealed record SeedOutcome(
         {
             failure = new(known.Description ?? known.Message, known.InnerException);
         }
-#pragma warning disable CA1031 // A check can throw anything.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // A check can throw anything.
             failure = new(UserSite.Explain(error), error);
         }
 
         var timeline = cluster.Simulation.Timeline;
         timeline.IsMuted = false;
-        timeline.Note(cluster.Now, TimelineEntryKind.Note, "test", "ends");
+        timeline.Note(cluster.Now, "test", "ends");
         var outcome = new SeedOutcome(seed, [.. cluster.Names], timeline, faults.Coverage, host.Exceptions)
         {
             Failure = failure, SharedMutex = search.Statics.SharedMutex,
@@ -129,7 +128,7 @@ internal sealed record SeedOutcome(
 
     private static SeedFailure? CompareMembers(SimulatedCluster cluster)
     {
-        var running = cluster.Nodes.Where(node => node.IsRunning);
+        var running = cluster.RunningNodes;
         cluster.TryRunUntil(() => running.DistinctBy(SeededTest.GetProgress).Count() <= 1, s_maxCatchUp);
         return SeededTest.FindDisagreement(cluster) is { } disagreement ? new(disagreement, null) : null;
     }

@@ -67,8 +67,8 @@ internal sealed class VotingCluster
         {
             foreach (var other in _voters.Except(side))
             {
-                Network.Cut(one.Number, other.Number);
-                Network.Cut(other.Number, one.Number);
+                Network.Links.Cut(one.Number, other.Number);
+                Network.Links.Cut(other.Number, one.Number);
             }
         }
     }
@@ -125,7 +125,7 @@ internal sealed class VotingCluster
             default: Coverage.NamesRefused++; break;
         }
 
-        Simulation.Trace.Add(Now, TraceKind.Fault, $"{voter.Number} {voter.Name} stops: {voter.Stop.Reason}");
+        Simulation.Trace.Add(TraceKind.Fault, $"{voter.Number} {voter.Name} stops: {voter.Stop.Reason}");
     }
 
     public string Describe() => string.Join('\n', _voters);

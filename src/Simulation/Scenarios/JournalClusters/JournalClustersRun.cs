@@ -3,6 +3,7 @@ using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Faults;
+using ActorQuorum.TestKit.Programs;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
 
 namespace ActorQuorum.Proofs.JournalClusters;
@@ -55,10 +56,15 @@ internal sealed class JournalClustersRun
         _options = options;
         _clusters = new(options);
         _clusters.All[0].WriteTraceTo(options.Trace);
-        _ledger = new(_clusters);
+
+        // The persistence IDs differ for each seed, so that they fall into different slices (hash partitions), and the last is so long that
+        // the journal stores it as a hash.
+        var random = _clusters.Random;
+        string[] ids = [.. Enumerable.Range(0, 8).Select(i => $"{i}-{random.Below(9999)}".PadRight(i == 7 ? 70 : 0))];
+        _ledger = new(random, ids);
         _writers = new(_clusters, _ledger);
         _projections = new(_clusters, _ledger);
-        _erasures = _clusters.Random.Below(2) == 0 ? new(_clusters, _ledger) : null;
+        _erasures = _clusters.Random.OneIn(2) ? new(_clusters, _ledger) : null;
         _restore = new(_clusters, _ledger);
     }
 
@@ -75,9 +81,9 @@ internal sealed class JournalClustersRun
         _writers.Start();
         _projections.Start();
         _erasures?.Start();
-        var growsAt = _clusters.Random.Between(TimeSpan.Zero, _options.Duration / 3);
+        var growsAt = _clusters.Random.Below(_options.Duration / 3);
         for (var number = 1; number <= 2; number++) _clusters.Start($"operator {number}", program => () => GrowAsync(program, growsAt));
-        _clusters.All[0].Simulation.After(_clusters.Random.Between(TimeSpan.Zero, _options.Duration), _restore.SaveBackup);
+        _clusters.All[0].Simulation.After(_clusters.Random.Below(_options.Duration), _restore.SaveBackup);
         _clusters.All[0].RunFor(_options.Duration);
         _clusters.Programs.EndFaults();
         nemeses.ForEach(nemesis => nemesis.Stop());
@@ -93,10 +99,10 @@ internal sealed class JournalClustersRun
     {
         var missing = _clusters.Names.Skip(1).Except(_added).ToList();
         if (missing.Count == 0 || _clusters.All[0].Now < growsAt) return;
-        var name = missing[(int)_clusters.Random.Below(missing.Count)];
-        var sourceCluster = _clusters.Random.Below(6) == 0 ? _clusters.Names[_clusters.Random.Below(_clusters.Names.Length)] : null;
+        var name = _clusters.Random.Pick(missing);
+        var sourceCluster = _clusters.Random.OneIn(6) ? _clusters.Random.Pick(_clusters.Names) : null;
         using var cancellation = new CancellationTokenSource(Timeout.InfiniteTimeSpan, program.Process.Time);
-        if (_clusters.Programs.HasFaults) cancellation.CancelAfter(_clusters.Random.Between(TimeSpan.Zero, s_maxCancelDelay));
+        if (_clusters.Programs.HasFaults) cancellation.CancelAfter(_clusters.Random.Below(s_maxCancelDelay));
         try
         {
             var growth = new JournalGrowth(program.CreateRouter(configuresAll: true)) { FirstEndpoints = JournalMap.FirstClusterName };

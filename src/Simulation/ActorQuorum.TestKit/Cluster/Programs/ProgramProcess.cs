@@ -64,10 +64,9 @@ internal sealed class ProgramProcess
         {
             await work();
         }
-#pragma warning disable CA1031 // The step rethrows it.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // The step rethrows the exception.
             Process.Lifetime.Fail(error);
         }
     }
@@ -105,7 +104,7 @@ internal sealed class ProgramProcess
         public override void Post(SendOrPostCallback d, object? state)
         {
             if (program._host.Thread.CheckCurrent())
-                program.Process.After(program.Random.Between(TimeSpan.Zero, s_maxTaskDelay), () => d(state));
+                program.Process.After(program.Random.Below(s_maxTaskDelay), () => d(state));
         }
     }
 }

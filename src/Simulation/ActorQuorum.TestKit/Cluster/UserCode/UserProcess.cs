@@ -115,10 +115,9 @@ internal sealed class UserProcess
         {
             Host.Thread.Run(action);
         }
-#pragma warning disable CA1031 // The end of the step throws it to the test.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // The end of the step throws the exception to the test.
             Fail(error);
         }
 
@@ -129,7 +128,7 @@ internal sealed class UserProcess
     /// <summary>Runs an action in a later step, after a small random delay.</summary>
     public void RunLater(Action action)
     {
-        if (Host.Thread.CheckCurrent()) Process.After(Host.Random.Between(TimeSpan.Zero, s_maxTaskDelay), action);
+        if (Host.Thread.CheckCurrent()) Process.After(Host.Random.Below(s_maxTaskDelay), action);
     }
 
     /// <summary>
@@ -162,10 +161,9 @@ internal sealed class UserProcess
             Library.Note(IsStartingHost ? "exits without having started a host, perhaps after a caught exception" : "has stopped");
             Exit();
         }
-#pragma warning disable CA1031 // It would end a real process.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // The exception would end a real process.
             Fail(error);
         }
     }
