@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Platform;
@@ -18,7 +17,7 @@ internal sealed record EtcdUrl(string Address, bool IsTls, FlagValue From)
     /// <summary>The address to bind. As in Go, <c>0.0.0.0</c> also listens on IPv6.</summary>
     public string ListenAddress => Host == "0.0.0.0" && Socket.OSSupportsIPv6 ? $"[::]:{Port}" : Address;
 
-    public bool IsLoopback => Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
+    public bool IsLoopback => HostAndPort.Parse(Address).HasLoopback;
 
     public static EtcdUrl[] ReadAll(FlagValue? value) => value is null ? []
         : value.Items is [_, ..] urls ? [.. urls.Select(url => Read(url, value))]

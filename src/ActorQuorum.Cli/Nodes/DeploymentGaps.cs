@@ -1,4 +1,3 @@
-using System.Net;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Loading;
 using ActorQuorum.Platform;
@@ -64,8 +63,7 @@ internal static class DeploymentGaps
             ? options.Discovery.Listen
             : options.PeerListenAddress ?? options.Members.FirstOrDefault(member => member.Name == options.Name)?.PeerAddress;
         if (address is null || options.HasInsecurePeers || AkkaSection.HasTls(options.Akka)) return null;
-        var host = HostAndPort.Parse(address).Host;
-        return host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip)) ? null : address;
+        return HostAndPort.Parse(address).HasLoopback ? null : address;
     }
 
     private static bool LacksFile(
