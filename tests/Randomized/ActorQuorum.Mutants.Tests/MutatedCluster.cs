@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
+using ActorQuorum.Tests.Models;
 
 namespace ActorQuorum.Mutants.Tests;
 
@@ -23,14 +24,19 @@ internal sealed class MutatedCluster
         _optionsType = testKit.GetType(simulation + "Options", throwOnError: true)!;
         var run = mutant switch
         {
-            { FillsStore: true } => "ActorQuorum.Proofs.FullStoreRun",
+            { FillsStore: true } => "ActorQuorum.Tests.Models.FullStoreRun",
             { UnderPressure: true } => "ActorQuorum.Proofs.Pressure.PressureRun",
             { HasSickMembers: true } => "ActorQuorum.Proofs.SickMinorities.DegradedMinorityRun",
             { HasOperator: true } => "ActorQuorum.Proofs.JournalOperators.JournalOperatorRun",
             { HasSeveralClusters: true } => "ActorQuorum.Proofs.JournalClusters.JournalClustersRun",
             _ => simulation + "Run",
         };
-        _runType = testKit.GetType(run) ?? _build.Context.LoadFromAssemblyName(new("ActorQuorum.Proofs")).GetType(run, throwOnError: true)!;
+
+        // Load the test assembly by its path. Its name would resolve to the default context, whose assemblies have no bug.
+        var scenarios = mutant.FillsStore
+            ? _build.Context.LoadFromAssemblyPath(typeof(FullStoreRunTests).Assembly.Location)
+            : _build.Context.LoadFromAssemblyName(new("ActorQuorum.Proofs"));
+        _runType = testKit.GetType(run) ?? scenarios.GetType(run, throwOnError: true)!;
         _mutant = mutant;
     }
 

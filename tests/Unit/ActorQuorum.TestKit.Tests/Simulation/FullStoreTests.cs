@@ -1,18 +1,9 @@
-using ActorQuorum.Proofs;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
 public sealed class FullStoreTests
 {
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    [Trait("Length", "long")]
-    public void A_member_comes_back_to_a_store_of_the_largest_permitted_size(ulong seed) =>
-        Should.NotThrow(() => new FullStoreRun(new SimulationOptions { Seed = seed }).Execute());
-
     [Fact]
     [Trait("Length", "medium")]
     public void Other_files_on_one_followers_disk_do_not_limit_the_store()

@@ -3,7 +3,7 @@ using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 
-namespace ActorQuorum.Proofs;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>
 /// A deterministic simulation of a full cluster: three nodes have small disks of different sizes, and the store is filled until writes are
