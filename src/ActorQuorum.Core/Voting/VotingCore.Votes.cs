@@ -118,7 +118,7 @@ internal sealed partial class VotingCore
 
     private void CountVotes()
     {
-        Tally(out var electors, out var silent, out var abstaining);
+        Tally(out var electors, out var undecided);
         var winner = MemberId.None;
         foreach (var (candidate, votes) in _votesByCandidate)
             if (HasMajority(candidate, votes, electors)) winner = candidate;
@@ -130,7 +130,7 @@ internal sealed partial class VotingCore
         else if (_claimState == ClaimState.Claiming) PursueClaim();
         else if (IsBound || !_isEpochDurable || !_joining.IsNone) return;
         else if (winner == Self.Id && IsSettled && (VotesInFormation || _now - _startedAt >= _options.Discovery)) Claim();
-        else if (winner.IsNone) ResolveSplit(silent + abstaining);
+        else if (winner.IsNone) ResolveSplit(undecided);
     }
 
     /// <summary>
@@ -145,15 +145,15 @@ internal sealed partial class VotingCore
 
     /// <summary>Counts the votes per candidate. A hash of all votes detects any change, which restarts the settling period.</summary>
     /// <param name="electors">The nodes whose votes count, both live and lost, including this node.</param>
-    /// <param name="silent">Those that have not connected yet, but are still expected to.</param>
-    /// <param name="abstaining">Those that are live, but vote for no one.</param>
-    private void Tally(out int electors, out int silent, out int abstaining)
+    /// <param name="undecided">Those that have not connected yet but are still expected to, or are live but vote for no one.</param>
+    private void Tally(out int electors, out int undecided)
     {
         _votesByCandidate.Clear();
-        (electors, silent, abstaining) = (1, 0, 0);
+        electors = 1;
+        undecided = 0;
         var hash = Mix(Mix(0, Self.Id.Value), _vote.Value);
         if (!_vote.IsNone) _votesByCandidate[_vote] = 1;
-        else abstaining++;
+        else undecided++;
         foreach (var peer in _peers.Values)
         {
             if (!IsElector(peer) || (!peer.IsLive && HasRestarted(peer))) continue;
@@ -161,13 +161,13 @@ internal sealed partial class VotingCore
             hash = Mix(hash, peer.Id.Value);
             if (!peer.IsLive)
             {
-                silent += IsExpected(peer) ? 1 : 0;
+                if (IsExpected(peer)) undecided++;
                 continue;
             }
 
             var vote = peer.Last!.Vote;
             hash = Mix(hash, vote.Value);
-            if (vote.IsNone) abstaining++;
+            if (vote.IsNone) undecided++;
             else _votesByCandidate[vote] = _votesByCandidate.GetValueOrDefault(vote) + 1;
         }
 

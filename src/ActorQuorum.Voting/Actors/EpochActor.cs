@@ -23,8 +23,11 @@ internal sealed class EpochActor(ActorHost host, IEpochStore epochs, IDiskThread
     {
         switch (message)
         {
-            case SaveEpoch(var persist): if (!_isStopping) _pendingWrite = persist; break;
-            case EpochSaved(var sequence): OnSaved(sequence); break;
+            case PersistEpoch persist: if (!_isStopping) _pendingWrite = persist; break;
+            case EpochDurable:
+                _isDiskBusy = false;
+                Host.Election.Tell(message);
+                break;
             case StopEpochs(var stopped):
                 _isStopping = true;
                 _onStopped = stopped;
@@ -50,12 +53,6 @@ internal sealed class EpochActor(ActorHost host, IEpochStore epochs, IDiskThread
     {
         _pendingWrite = null;
         _isDiskBusy = true;
-        disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => Host.Storage.Tell(new EpochSaved(persist.Sequence)));
-    }
-
-    private void OnSaved(long sequence)
-    {
-        _isDiskBusy = false;
-        Host.Election.Tell(new EpochDurable(sequence));
+        disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => Host.Storage.Tell(new EpochDurable(persist.Sequence)));
     }
 }

@@ -50,7 +50,7 @@ internal sealed class VotingActors(ActorHost host, VotingCore core, VotingView v
     }
 
     /// <summary>Reports that another node has announced itself by broadcast.</summary>
-    public void OnDiscovered(VotingMember member) => host.Node.Tell(new NodeFound(member));
+    public void OnDiscovered(VotingMember member) => host.Node.Tell(new PeerFound(member));
 
     /// <summary>Leaves the election after telling the other nodes. Then calls <see cref="VotingSetup.Stopped"/>.</summary>
     public void Leave() => host.Election.Tell(Dispatch.Instance);

@@ -39,7 +39,7 @@ internal sealed class VotingElectionActor(
     protected override void EndTurn()
     {
         var effects = core.EndTurn();
-        if (effects.Persist is { } persist) Host.Storage.Tell(new SaveEpoch(persist));
+        if (effects.Persist is { } persist) Host.Storage.Tell(persist);
 
         // Publish role changes before sending, because the next master may take over as soon as it learns that this node has resigned.
         Publish(effects);

@@ -1,6 +1,5 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Voting;
-using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Voting.Discovery;
 using Akka.Actor;
 
@@ -20,7 +19,10 @@ internal sealed class VotingNodeActor(
         switch (message)
         {
             case NodeTick: OnTick(); break;
-            case NodeFound(var member): OnFound(member); break;
+            case PeerFound:
+                discovery?.MarkHandled();
+                Host.Election.Tell(message);
+                break;
             case AnnounceSoon: schedule.ResetBackoff(Host.Now); break;
             case ElectionEnded(var stop): stopped(stop); break;
             default: Unhandled(message); break;
@@ -31,11 +33,5 @@ internal sealed class VotingNodeActor(
     {
         Host.Clock.Tell(ClockMessage.NodeTicked);
         if (discovery is not null && schedule.IsDue(Host.Now, view.IsConnected)) discovery.Announce();
-    }
-
-    private void OnFound(VotingMember member)
-    {
-        discovery?.MarkHandled();
-        Host.Election.Tell(new PeerFound(member));
     }
 }

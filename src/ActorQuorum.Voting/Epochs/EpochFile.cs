@@ -64,55 +64,42 @@ internal sealed class EpochFile(IFileSystem files, string directory, ulong clust
     private VotingEpoch Read()
     {
         var path = Path.Combine(directory, Name);
-        using var file = files.OpenRead(path);
-        var bytes = new byte[file.Length <= MaxFileBytes ? file.Length : throw CreateCorruptionError(path)];
-        if (file.Read(0, bytes) != bytes.Length) throw CreateCorruptionError(path);
+        var text = ChecksummedText.Read(files, path, MaxFileBytes) ?? throw CreateCorruptionError(path);
 
         // The previous process may have crashed before flushing the rename. The epoch must be durable before this node announces it.
         files.FlushDirectory(directory);
-        return Parse(Encoding.UTF8.GetString(bytes), path);
+        return Parse(text, path);
     }
 
-    private string ToText(VotingEpoch epoch)
-    {
-        var text = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{Title} {Format}\ncluster {clusterId:x16}\nformation {epoch.Formation.Salt:x16}\n"
-            + $"founded {epoch.Formation.FoundedMs}\ncounter {epoch.Counter}\n");
-        return text + ChecksumLine(text);
-    }
+    private string ToText(VotingEpoch epoch) => ChecksummedText.AddChecksum(string.Create(
+        CultureInfo.InvariantCulture,
+        $"{Title} {Format}\ncluster {clusterId:x16}\nformation {epoch.Formation.Salt:x16}\n"
+        + $"founded {epoch.Formation.FoundedMs}\ncounter {epoch.Counter}\n"));
 
     private VotingEpoch Parse(string text, string path)
     {
         // The file has six lines (see ToText), each ending in a line feed, so splitting yields seven parts.
-        var checksumAt = text.LastIndexOf("checksum ", StringComparison.Ordinal);
         var lines = text.Split('\n');
-        if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt])
-            || FormatVersions.ReadFromText(text, Title, Format, "the epoch file", path) != Format || lines.Length != 7
-            || !TryRead(lines[1], "cluster ", NumberStyles.AllowHexSpecifier, out var cluster)
-            || !TryRead(lines[2], "formation ", NumberStyles.AllowHexSpecifier, out var formation)
-            || !TryRead(lines[3], "founded ", NumberStyles.None, out var founded) || founded > long.MaxValue
-            || !TryRead(lines[4], "counter ", NumberStyles.None, out var counter) || counter > long.MaxValue)
+        if (FormatVersions.ReadFromText(text, Title, Format, "the epoch file", path) != Format || lines.Length != 7
+            || ChecksummedText.ParseHex(lines[1], "cluster ") is not { } cluster
+            || ChecksummedText.ParseHex(lines[2], "formation ") is not { } formation
+            || ParseDecimal(lines[3], "founded ") is not { } founded || ParseDecimal(lines[4], "counter ") is not { } counter)
         {
             throw CreateCorruptionError(path);
         }
 
         return cluster == clusterId
-            ? new(new((long)founded, formation), (long)counter)
+            ? new(new(founded, formation), counter)
             : throw new DataDirectoryException(
                 $"The data directory {directory} belongs to cluster {cluster:x16}, but this node belongs to cluster {clusterId:x16}. "
                 + "Correct node.data-dir or cluster.id.");
     }
 
-    private static bool TryRead(string line, string label, NumberStyles style, out ulong value)
-    {
-        value = 0;
-        return line.StartsWith(label, StringComparison.Ordinal)
-            && ulong.TryParse(line.AsSpan(label.Length), style, CultureInfo.InvariantCulture, out value);
-    }
-
-    private static string ChecksumLine(string text) =>
-        string.Create(CultureInfo.InvariantCulture, $"checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n");
+    private static long? ParseDecimal(string line, string label) =>
+        line.StartsWith(label, StringComparison.Ordinal)
+        && long.TryParse(line.AsSpan(label.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
 
     private static DataDirectoryException CreateCorruptionError(string path) => new(
         $"The file {path} is corrupt: its checksum does not match. It contains the latest epoch that this node knew. "

@@ -54,7 +54,7 @@ public sealed class EpochActorTests
         _disk.HasJob.ShouldBeFalse();
     }
 
-    private void Save(long sequence) => _fixture.Tell(_actor, new SaveEpoch(new(new(new(1, 1), sequence), sequence)));
+    private void Save(long sequence) => _fixture.Tell(_actor, new PersistEpoch(new(new(1, 1), sequence), sequence));
 
     private void FinishJob()
     {

@@ -40,7 +40,7 @@ public sealed class VotingNodeActorTests
     [Trait("Row", "QC-1")]
     public void Discovered_nodes_are_forwarded_to_the_election_actor()
     {
-        _fixture.Tell(_actor, new NodeFound(ActorFixture.Other));
+        _fixture.Tell(_actor, new PeerFound(ActorFixture.Other));
         _fixture.SentMessages.ShouldBe([new PeerFound(ActorFixture.Other)]);
     }
 
