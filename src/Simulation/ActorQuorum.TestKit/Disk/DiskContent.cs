@@ -58,8 +58,7 @@ internal sealed class DiskContent
 
     public void Flush()
     {
-        Grow(ref _durable, Length);
-        _live.AsSpan(_dirtyFrom, Length - _dirtyFrom).CopyTo(_durable.AsSpan(_dirtyFrom));
+        MakeDurableUpTo(Length);
         if (_durableLength > Length) _durable.AsSpan(Length).Clear();
         _durableLength = _dirtyFrom = Length;
         _durablePreallocatedEnd = _preallocatedEnd;

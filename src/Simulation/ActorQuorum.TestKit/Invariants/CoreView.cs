@@ -10,4 +10,6 @@ internal readonly record struct CoreView(Role Role, long Term, long LastIndex, l
 {
     public static CoreView Of(RaftCore core) =>
         new(core.Role, core.Term, core.Log.LastIndex, core.Log.Generation, core.CommitIndex, core.AppliedIndex);
+
+    public bool IsLeaderIn(long term) => Role == Role.Leader && Term == term;
 }

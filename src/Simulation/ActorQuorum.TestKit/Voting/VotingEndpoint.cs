@@ -17,7 +17,7 @@ namespace ActorQuorum.TestKit.Voting;
 internal sealed class VotingEndpoint(int number, VotingMember member, ulong clusterId, SimulatedProcess process, VotingNetwork network)
     : IBroadcast
 {
-    private readonly PeerOptions _options = VotingPeers.CreateOptions(clusterId, member, process.Clock);
+    private readonly PeerOptions _options = VotingPeers.CreateOptions(clusterId, member, process.Clock) with { Process = member.Id.Value };
     private readonly IPAddress _address = IPAddress.Parse(member.Host);
     private DatagramHandler? _receive;
 
@@ -32,8 +32,7 @@ internal sealed class VotingEndpoint(int number, VotingMember member, ulong clus
     /// <summary>The node's actors; null during startup.</summary>
     public VotingActors? Actors { get; set; }
 
-    public MessageHeader HeaderFor(VotingEndpoint to) =>
-        new(_options.ClusterId, member.Id, to.Member.Id, _options.Incarnation, member.Id.Value) { Contact = _options.Contact };
+    public MessageHeader HeaderFor(VotingEndpoint to) => _options.CreateHeader(to.Member.Id);
 
     /// <summary>Validates a message and routes it to the responsible actor, as the production code does.</summary>
     public void Receive(in MessageHeader header, PeerMessage message)

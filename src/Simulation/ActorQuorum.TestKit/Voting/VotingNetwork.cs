@@ -1,5 +1,5 @@
-using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.TestKit.Cluster.Network;
 using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Voting;
@@ -72,20 +72,13 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
     private void Deliver(VotingEndpoint from, VotingEndpoint to, PeerMessage message, TimeSpan delay)
     {
         var header = from.HeaderFor(to);
-        var bytes = encodesMessages ? MessageEncoding.Encode(MessageEncoding.EncodeHeader(header), message) : null;
+        if (encodesMessages) (header, message) = SimulatedNetwork.RoundTrip(header, message);
         to.Process.After(delay, () =>
         {
             if (IsCut(from, to)) return;
             to.Process.Trace(TraceKind.Delivery, from.Number);
-            if (bytes is null) to.Receive(header, message);
-            else Decode(to, MessageEncoding.GetManifest(message), bytes);
+            to.Receive(header, message);
         });
-    }
-
-    private static void Decode(VotingEndpoint to, string kind, byte[] bytes)
-    {
-        var header = MessageEncoding.DecodeHeader(bytes, out var body);
-        to.Receive(header, MessageEncoding.Decode(kind, header, body));
     }
 
     private bool IsCut(VotingEndpoint from, VotingEndpoint to) => Links.IsCut(from.Number, to.Number);

@@ -113,7 +113,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     {
         if (!_endpoints.TryGetValue(to, out var target) || !_endpoints.TryGetValue(from, out var source)) return false;
         if (!target.Admits(source) || !target.IsPeer(from)) return false;
-        if (EncodesMessages) message = RoundTrip(source, target, message);
+        if (EncodesMessages) message = RoundTrip(source.HeaderTo(to), message).Message;
         if (message is SnapshotOffer or SnapshotChunk) return SendSnapshot(source, target, (SnapshotMessage)message);
         if (TryLose(source, target, message)) return true;
         var delay = Rules.GetDelay(source.Name, target.Name, message);
@@ -133,11 +133,11 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     }
 
     /// <summary>Encodes and decodes a message, so that the result shares no memory with the sender.</summary>
-    private static PeerMessage RoundTrip(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
+    public static (MessageHeader Header, PeerMessage Message) RoundTrip(MessageHeader header, PeerMessage message)
     {
-        var bytes = MessageEncoding.Encode(MessageEncoding.EncodeHeader(source.HeaderTo(target.Identity.Self)), message);
-        var header = MessageEncoding.DecodeHeader(bytes, out var body);
-        return MessageEncoding.Decode(MessageEncoding.GetManifest(message), header, body);
+        var bytes = MessageEncoding.Encode(MessageEncoding.EncodeHeader(header), message);
+        var decoded = MessageEncoding.DecodeHeader(bytes, out var body);
+        return (decoded, MessageEncoding.Decode(MessageEncoding.GetManifest(message), decoded, body));
     }
 
     /// <summary>

@@ -23,13 +23,15 @@ internal static class RecordedJson
         return bytes.WrittenSpan.ToArray();
     }
 
-    private static void Write(Utf8JsonWriter writer, object? value)
+    /// <summary>Writes a value. A byte array must contain JSON, which is copied unchanged.</summary>
+    public static void Write(Utf8JsonWriter writer, object? value)
     {
         switch (value)
         {
             case null or string or Enum: writer.WriteStringValue(value?.ToString()); break;
             case bool flag: writer.WriteBooleanValue(flag); break;
             case IConvertible number: writer.WriteNumberValue(number.ToDecimal(null)); break;
+            case byte[] json: writer.WriteRawValue(json, skipInputValidation: true); break;
             case IEnumerable items:
                 writer.WriteStartArray();
                 foreach (var item in items) Write(writer, item);

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text.Json;
 
 namespace ActorQuorum.TestKit.Cluster.Recording;
 
@@ -27,15 +26,11 @@ internal sealed class RecordedSlice(TimeSpan start, object state)
         _events.Write(RecordedJson.Serialize(recordedEvent));
     }
 
-    public void WriteTo(Utf8JsonWriter writer)
+    public object ToJsonObject() => RecordedJson.PreserveProperties(new
     {
-        writer.WriteStartObject();
-        writer.WriteNumber("at", Start.Ticks / TimeSpan.TicksPerMicrosecond);
-        writer.WritePropertyName("state");
-        writer.WriteRawValue(_state, skipInputValidation: true);
-        writer.WritePropertyName("events");
-        writer.WriteRawValue([.. "["u8, .. _events.WrittenSpan, .. "]"u8], skipInputValidation: true);
-        if (IsFull) writer.WriteBoolean("isFull", value: true);
-        writer.WriteEndObject();
-    }
+        at = Start.Ticks / TimeSpan.TicksPerMicrosecond,
+        state = _state,
+        events = (byte[])[.. "["u8, .. _events.WrittenSpan, .. "]"u8],
+        isFull = IsFull ? true : (bool?)null,
+    });
 }

@@ -12,7 +12,6 @@ internal sealed class RunRecorder(SimulatedCluster cluster, RecordingWindow wind
 {
     private const int MaxMarkers = 5000;
     private readonly List<object> _markers = [];
-    private readonly Dictionary<MemberId, string> _names = [];
     private readonly Dictionary<string, (long Term, MemberId Vote, long Commit)> _lastRecorded = [];
     private readonly Dictionary<string, TimeSpan> _pausedUntil = [];
     private readonly List<string[]> _cuts = [];
@@ -164,13 +163,7 @@ internal sealed class RunRecorder(SimulatedCluster cluster, RecordingWindow wind
         cuts = _cuts,
     });
 
-    private string? GetName(MemberId id)
-    {
-        if (id.IsNone) return null;
-        if (_names.TryGetValue(id, out var name)) return name;
-        foreach (var node in cluster.Nodes) _names[node.Id] = node.Name;
-        return _names.GetValueOrDefault(id) ?? id.ToString();
-    }
+    private string? GetName(MemberId id) => id.IsNone ? null : cluster.Nodes.FirstOrDefault(node => node.Id == id)?.Name ?? id.ToString();
 
     private static long ToMicroseconds(TimeSpan time) => time.Ticks / TimeSpan.TicksPerMicrosecond;
 }

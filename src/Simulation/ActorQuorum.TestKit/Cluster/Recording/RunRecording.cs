@@ -12,19 +12,13 @@ internal sealed record RunRecording(
     public void WriteTo(Stream stream)
     {
         using var writer = new Utf8JsonWriter(stream, new() { SkipValidation = true });
-        writer.WriteStartObject();
-        writer.WriteNumber("end", End.Ticks / TimeSpan.TicksPerMicrosecond);
-        if (Violation is not null)
+        RecordedJson.Write(writer, RecordedJson.PreserveProperties(new
         {
-            writer.WriteString("guarantee", Violation.Guarantee);
-            writer.WriteString("reason", Violation.Message);
-        }
-
-        writer.WritePropertyName("marks");
-        writer.WriteRawValue(Marks, skipInputValidation: true);
-        writer.WriteStartArray("slices");
-        foreach (var slice in Slices) slice.WriteTo(writer);
-        writer.WriteEndArray();
-        writer.WriteEndObject();
+            end = End.Ticks / TimeSpan.TicksPerMicrosecond,
+            guarantee = Violation?.Guarantee,
+            reason = Violation?.Message,
+            marks = Marks,
+            slices = Slices.Select(slice => slice.ToJsonObject()),
+        }));
     }
 }

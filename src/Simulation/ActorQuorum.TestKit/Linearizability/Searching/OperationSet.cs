@@ -1,4 +1,4 @@
-using System.Numerics;
+using ActorQuorum.Core;
 
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
@@ -49,12 +49,6 @@ internal sealed class OperationSet(int completed, int unknown)
 
     private static ulong Bit(int index) => 1UL << (index & 63);
 
-    /// <summary>Returns a pseudorandom word for each operation (the finalizer of SplitMix64).</summary>
-    private static ulong ZobristKey(int index)
-    {
-        var z = ((ulong)index + 1) * 0x9E3779B97F4A7C15;
-        z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;
-        z = (z ^ (z >> 27)) * 0x94D049BB133111EB;
-        return BitOperations.RotateLeft(z, 31) ^ z;
-    }
+    /// <summary>Returns a pseudorandom word for each operation.</summary>
+    private static ulong ZobristKey(int index) => new SplitMix64((ulong)index).Next();
 }

@@ -13,7 +13,7 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
     private readonly SortedDictionary<MemberId, VotingEpoch> _latest = [];
 
     /// <summary>Every epoch that each member has ever stored. A member ID identifies one start of a node.</summary>
-    private readonly SortedSet<(MemberId Start, FormationId Formation, long Counter)> _stored = [];
+    private readonly HashSet<(MemberId Start, VotingEpoch Epoch)> _stored = [];
 
     public override void Stepped(SimulatedVoter voter, VoterView before, VoterView now)
     {
@@ -23,7 +23,7 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
         var total = 0;
         foreach (var entry in voter.Core.Roster.Members)
         {
-            var hasAccepted = _stored.Contains((entry.Id, now.Acting.Formation, now.Acting.Counter));
+            var hasAccepted = _stored.Contains((entry.Id, now.Acting));
 
             // A member that has accepted the epoch always counts. Any other member is left out of the total if it has left gracefully, has
             // joined another formation, or has dropped out of this one (HasLeft).
@@ -55,7 +55,7 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
     public void RecordStoredEpoch(SimulatedVoter voter)
     {
         var memberId = voter.Self!.Id;
-        _stored.Add((memberId, voter.StoredEpoch.Formation, voter.StoredEpoch.Counter));
+        _stored.Add((memberId, voter.StoredEpoch));
         _latest[memberId] = voter.StoredEpoch;
     }
 

@@ -20,9 +20,8 @@ internal sealed class ElectedByMajority(CoverageCounts coverage) : ClusterInvari
 
     public override void Changed(SimulatedNode node, CoreView before)
     {
-        var role = node.Core.Role;
         var term = node.Core.Term;
-        if (role != Role.Leader || (before.Role == role && before.Term == term)) return;
+        if (node.Core.Role != Role.Leader || before.IsLeaderIn(term)) return;
         var voters = GetVoters(term, node.Id);
         var disk = node.RecordedLog!.State;
         if (disk.Term == term && disk.Vote == node.Id) voters.Add((node.Id, node.Incarnation));

@@ -16,7 +16,7 @@ internal sealed class OneChangeInFlight(CoverageCounts coverage) : ClusterInvari
         var core = node.Core;
         var last = _configurationIndexes.GetValueOrDefault(node.Number);
         _configurationIndexes[node.Number] = core.MembershipIndex;
-        var isStillLeader = core.Role == Role.Leader && before.Role == Role.Leader && before.Term == core.Term;
+        var isStillLeader = core.Role == Role.Leader && before.IsLeaderIn(core.Term);
         if (!isStillLeader || core.MembershipIndex == last) return;
         coverage.Changes++;
         if (last == 0) return;

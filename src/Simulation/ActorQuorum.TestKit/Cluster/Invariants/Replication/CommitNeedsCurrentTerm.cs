@@ -11,7 +11,7 @@ internal sealed class CommitNeedsCurrentTerm : ClusterInvariant
     public override void Changed(SimulatedNode node, CoreView before)
     {
         var core = node.Core;
-        var isStillLeader = core.Role == Role.Leader && before.Role == Role.Leader && before.Term == core.Term;
+        var isStillLeader = core.Role == Role.Leader && before.IsLeaderIn(core.Term);
         if (!isStillLeader || core.CommitIndex == before.CommitIndex) return;
         var term = core.Log.TermAt(core.CommitIndex);
         Require(term == core.Term, $"{node.Name} leads term {core.Term} and commits up to entry {core.CommitIndex} of term {term}");

@@ -8,7 +8,7 @@ internal sealed class LeaderAppendOnly : ClusterInvariant
     public override void Changed(SimulatedNode node, CoreView before)
     {
         var core = node.Core;
-        if (core.Role != Role.Leader || before.Role != Role.Leader || before.Term != core.Term) return;
+        if (core.Role != Role.Leader || !before.IsLeaderIn(core.Term)) return;
 
         // The log's generation increases with each truncation.
         Require(

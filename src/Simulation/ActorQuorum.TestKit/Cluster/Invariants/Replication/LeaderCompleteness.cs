@@ -8,7 +8,7 @@ internal sealed class LeaderCompleteness(CommittedIsDurable committed) : Cluster
     public override void Changed(SimulatedNode node, CoreView before)
     {
         var core = node.Core;
-        if (core.Role != Role.Leader || (before.Role == Role.Leader && before.Term == core.Term)) return;
+        if (core.Role != Role.Leader || before.IsLeaderIn(core.Term)) return;
         foreach (var (entry, inTerm) in committed.Entries)
             Require(
                 inTerm >= core.Term || core.Log.Matches(entry.Index, entry.Term),
