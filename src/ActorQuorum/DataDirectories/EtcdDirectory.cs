@@ -15,7 +15,7 @@ internal static class EtcdDirectory
     /// <exception cref="DataDirectoryException">The directory has etcd's data, and no identity.</exception>
     public static void ThrowIfFound(IFileSystem files, string path, string? nodeName)
     {
-        if (Find(files, path, nodeName) is not { } member || files.ListIfExists(path).Contains(IdentityFile.Name)) return;
+        if (Find(files, path, nodeName) is not { } member || IdentityFile.Exists(files, path)) return;
         throw new DataDirectoryException(
             $"The data directory {path} cannot be used, because {member} holds etcd's data, which a node cannot open. "
             + "To import it, run `etcdctl snapshot save etcd.db`, stop etcd, "

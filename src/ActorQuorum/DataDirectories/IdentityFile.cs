@@ -51,6 +51,8 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     private const int ResetFormat = 3;
     private const string ResetLine = "reset";
 
+    public static bool Exists(IFileSystem files, string directory) => files.ListIfExists(directory).Contains(Name);
+
     public static IdentityFile Read(IFileSystem files, string directory)
     {
         string path = Path.Combine(directory, Name);

@@ -91,7 +91,7 @@ internal sealed class OriginStamp
             // copy, so go without a stamp.
             if (!OperatingSystem.IsLinux() && HasCreationTimeMismatch()) _files.Delete(Path);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             // A full disk must not keep the node from starting.
         }

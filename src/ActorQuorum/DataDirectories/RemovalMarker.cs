@@ -24,7 +24,7 @@ internal sealed class RemovalMarker(IFileSystem files, string root, ulong incarn
             else files.Delete(_path);
             files.FlushDirectory(root);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             // Ignore the error. A marker that could not be deleted does no lasting harm, because after its next start the node learns from
             // a leader that it is a member.

@@ -148,10 +148,9 @@ internal sealed class RoleScripts(
         {
             await step().ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // A failed script must stop neither the next script nor the node.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // A failed script must stop neither the next script nor the node.
             logger.LogError(cause, "{Node} {Script}: running {Path} failed: {Cause}", node, script.Name, script.Path, cause.Message);
         }
     }

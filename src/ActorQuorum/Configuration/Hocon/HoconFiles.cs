@@ -93,7 +93,7 @@ internal sealed class HoconFiles
         {
             throw new Origin(file.Name, e.Line).Error(e.Problem, e);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             throw start.Error($"the file cannot be read: {e.Message}", e);
         }

@@ -16,7 +16,8 @@ internal static class HoconText
 
     private static string RenderField(KeyValuePair<string, HoconField> pair) => Quote(pair.Key) + ": " + Render(pair.Value.Value) + "\n";
 
-    private static string Quote(string text) => '"' + string.Concat(text.Select(Escape)) + '"';
+    /// <summary>Returns the text as a quoted HOCON string.</summary>
+    public static string Quote(string text) => '"' + string.Concat(text.Select(Escape)) + '"';
 
     private static string Escape(char c) => c switch
     {

@@ -6,9 +6,6 @@ namespace ActorQuorum.Configuration.Reading;
 /// <summary>Reads and validates the <c>logging</c> section of a node's configuration.</summary>
 internal static class LoggingReader
 {
-    private const long KiB = 1L << 10;
-    private const long GiB = 1L << 30;
-
     private static readonly Dictionary<string, LogLevel> Levels = new(StringComparer.OrdinalIgnoreCase)
     {
         ["trace"] = LogLevel.Trace,
@@ -67,7 +64,7 @@ internal static class LoggingReader
         {
             Path = filePath,
             Format = file.Choice<LogFormat>("format"),
-            SizeLimitBytes = file.Size("size-limit", 64 * KiB, 16 * GiB),
+            SizeLimitBytes = file.Size("size-limit", 64 * SettingsReader.KiB, 16 * SettingsReader.GiB),
             Keep = file.Count("keep", 1, 10_000),
         };
     }

@@ -9,10 +9,10 @@ namespace ActorQuorum.Configuration.Reading;
 /// </summary>
 internal static class SettingsReader
 {
-    private const long KiB = 1L << 10;
-    private const long MiB = 1L << 20;
-    private const long GiB = 1L << 30;
-    private const long TiB = 1L << 40;
+    public const long KiB = 1L << 10;
+    public const long MiB = 1L << 20;
+    public const long GiB = 1L << 30;
+    public const long TiB = 1L << 40;
 
     /// <summary>The names of the runtimes, for the configuration and the command line.</summary>
     public static IReadOnlyDictionary<string, NodeRuntime> Runtimes { get; } = SettingsSection.GetChoices<NodeRuntime>();

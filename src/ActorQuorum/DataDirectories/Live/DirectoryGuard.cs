@@ -122,7 +122,7 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
             files.List(directory.Root);
             return true;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             return false;
         }

@@ -40,7 +40,7 @@ internal sealed record FileLossMarker(string Path, ulong Incarnation, long Term,
     /// </summary>
     public void ThrowIfBootstrapping(IFileSystem files, string root, ClusterIdentity identity)
     {
-        if (identity.IsJoining || identity.Members.Count > 1 || files.ListIfExists(root).Contains(IdentityFile.Name)) return;
+        if (identity.IsJoining || identity.Members.Count > 1 || IdentityFile.Exists(files, root)) return;
         throw new DataDirectoryException(
             $"{Text} {root} is now empty, so {identity.Self.Name} would start a new cluster without data. Put the data directory back, "
             + "or restore a backup with `aq snapshot restore`. If the cluster has other members, start this node with --join. "

@@ -64,7 +64,7 @@ internal static class NearbyDirectories
         {
             return ListOrEmpty(files.List, directory).Contains(IdentityFile.Name) ? IdentityFile.Read(files, directory) : null;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             // The file is not ours: other applications also have files named "identity".
             return null;
@@ -77,7 +77,7 @@ internal static class NearbyDirectories
         {
             return list(directory);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             return [];
         }

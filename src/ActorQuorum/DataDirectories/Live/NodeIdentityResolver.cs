@@ -19,7 +19,7 @@ internal static class NodeIdentityResolver
         var storedJoin = JoinFile.Read(files, directory);
         if (options.Join is { } join)
         {
-            var hasIdentity = HasIdentityFile(files, directory);
+            var hasIdentity = IdentityFile.Exists(files, directory);
             if (!hasIdentity) EraDirectories.ThrowIfDataExists(files, directory);
             var canJoinAnyCluster = !hasIdentity || UnusedDirectory.IsUnused(files, options);
             if (!canJoinAnyCluster && !IsSame(storedJoin, join)) throw WrongClusterError(directory, storedJoin, join);
@@ -55,15 +55,13 @@ internal static class NodeIdentityResolver
     /// empty.
     /// </summary>
     public static ClusterJoin? FindPreviousJoin(IFileSystem files, NodeOptions options) =>
-        options.Storage == StorageKind.Disk && HasIdentityFile(files, options.DataDirectory)
+        options.Storage == StorageKind.Disk && IdentityFile.Exists(files, options.DataDirectory)
         && !UnusedDirectory.IsResetAndEmpty(files, options)
             ? JoinFile.Read(files, options.DataDirectory)
             : null;
 
     private static bool IsSame(ClusterJoin? storedJoin, ClusterJoin join) =>
         storedJoin is not null && storedJoin.ClusterId == join.ClusterId && storedJoin.Self == join.Self;
-
-    private static bool HasIdentityFile(IFileSystem files, string directory) => files.ListIfExists(directory).Contains(IdentityFile.Name);
 
     private static DataDirectoryException WrongClusterError(string directory, ClusterJoin? storedJoin, ClusterJoin join) => new(
         $"The data directory {directory} belongs to "

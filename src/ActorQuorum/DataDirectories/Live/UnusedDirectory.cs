@@ -42,7 +42,7 @@ internal static class UnusedDirectory
     }
 
     private static IdentityFile? ReadIdentity(IFileSystem files, NodeOptions options) =>
-        files.ListIfExists(options.DataDirectory).Contains(IdentityFile.Name) ? IdentityFile.Read(files, options.DataDirectory) : null;
+        IdentityFile.Exists(files, options.DataDirectory) ? IdentityFile.Read(files, options.DataDirectory) : null;
 
     private static bool HasJoined(IFileSystem files, NodeOptions options) => files.List(options.DataDirectory).Contains(JoinFile.Name);
 

@@ -156,7 +156,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         }
         catch (IOException)
         {
-            if (!files.ListIfExists(root).Contains(IdentityFile.Name)) DataDirectoryReset.Abandon(files, root, identity.Era);
+            if (!IdentityFile.Exists(files, root)) DataDirectoryReset.Abandon(files, root, identity.Era);
             throw;
         }
     }

@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Microsoft.Extensions.Logging;
@@ -140,7 +141,7 @@ internal sealed class AutomaticBackups
         {
             _folderState = await UseFolderAsync(() => ScanFolder(last)).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             _folderState = _folderState with { Newest = null, Error = e.Message.TrimEnd('.') };
         }
@@ -161,10 +162,9 @@ internal sealed class AutomaticBackups
             _failure = null;
             return true;
         }
-#pragma warning disable CA1031 // No failure may end the backups.
         catch (Exception failure) when (!_stop.IsCancellationRequested)
-#pragma warning restore CA1031
         {
+            // No failure may end the backups.
             _failure = failure.Message.TrimEnd('.');
             Interlocked.Increment(ref _failureCount);
             _logger.LogWarning("The automatic backup of {Node} has failed: {Reason}. The node will retry.", _options.Name, _failure);

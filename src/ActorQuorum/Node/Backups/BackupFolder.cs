@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Node.Backups;
 
@@ -101,7 +102,7 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
             {
                 DeleteFile(path);
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e.IsIOError)
             {
                 errors.Add(e.Message);
             }

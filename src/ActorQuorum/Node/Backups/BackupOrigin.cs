@@ -1,4 +1,5 @@
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Node.Backups;
@@ -25,7 +26,7 @@ internal sealed record BackupOrigin(ulong ClusterId, ulong BootstrapId)
             using var file = LocalFile.OpenRead(path);
             return Of(SnapshotHeader.Read(file, path, out _));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             return null;
         }

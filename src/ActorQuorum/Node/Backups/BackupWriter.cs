@@ -98,7 +98,7 @@ internal sealed class BackupWriter(
             Verify(path, onProgress);
             return true;
         }
-        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        catch (Exception cause) when (cause.IsIOError)
         {
             return false;
         }

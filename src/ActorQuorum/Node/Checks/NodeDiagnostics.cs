@@ -40,7 +40,7 @@ internal static class NodeDiagnostics
             if (FileDescriptorBudget.Process is { IsLimited: true } descriptors)
                 (result.OpenFiles, result.MaxOpenFiles) = (descriptors.Count(), descriptors.Limit);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             // Leave these fields unset. `aq doctor` reports that they are missing.
         }
