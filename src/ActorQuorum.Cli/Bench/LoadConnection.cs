@@ -113,9 +113,9 @@ internal sealed partial class LoadConnection(LoadTarget[] targets, int first, in
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(Target.Host, Target.Port, timeout.Token);
+            await socket.ConnectAsync(Target.Remote.Host, Target.Remote.Port, timeout.Token);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
-            _stream = Target.Tls is { } tls ? await tls.HandshakeAsync(stream, Target.Host, timeout.Token) : stream;
+            _stream = Target.Tls is { } tls ? await tls.HandshakeAsync(stream, Target.Remote.Host, timeout.Token) : stream;
         }
         catch (Exception e)
         {

@@ -1,7 +1,7 @@
-using System.Globalization;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Cli.Bench;
 
@@ -16,9 +16,7 @@ internal sealed class LoadTarget
         Address = address;
         Tls = plan.Tls ?? (EndpointAddress.IsTls(address) ? TlsClient.Default : null);
         var authority = EndpointAddress.HostAndPort(address);
-        var colon = authority.LastIndexOf(':');
-        Host = authority[..colon].Trim('[', ']');
-        Port = int.Parse(authority.AsSpan(colon + 1), CultureInfo.InvariantCulture);
+        Remote = HostAndPort.Parse(authority);
         ValueBytes = plan.ValueBytes;
         _put = RequestTemplate.Put(plan.Keyspace, authority, plan.ValueBytes, plan.Token, Tls is not null);
         _get = RequestTemplate.Get(plan.Keyspace, authority, plan.IsSerializable, plan.Token, Tls is not null);
@@ -26,9 +24,8 @@ internal sealed class LoadTarget
 
     public string Address { get; }
 
-    public string Host { get; }
-
-    public int Port { get; }
+    /// <summary>The host and port of <see cref="Address"/>.</summary>
+    public HostAndPort Remote { get; }
 
     /// <summary>The TLS settings, or null for connections without TLS.</summary>
     public TlsClient? Tls { get; }

@@ -1,5 +1,6 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Transport;
+using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Cli.Certificates;
 
@@ -17,7 +18,7 @@ internal sealed record CertificatePaths(string Folder)
     {
         get
         {
-            var file = Quote(Folder + Path.DirectorySeparatorChar) + "${actorquorum.node.name}";
+            var file = HoconText.Quote(Folder + Path.DirectorySeparatorChar) + "${actorquorum.node.name}";
             var certificate = $"{file}\".crt\"";
             var key = $"{file}\".key\"";
             return $$"""
@@ -25,12 +26,12 @@ internal sealed record CertificatePaths(string Folder)
                   certificate = {{certificate}}
                   key = {{key}}
                   client-certificates = required
-                  authority = {{Quote(Authority)}}
+                  authority = {{HoconText.Quote(Authority)}}
                 }
                 akka.remote.socket.tls {
                   enabled = on
                   certificate { path = {{certificate}}, key = {{key}} }
-                  authority.path = {{Quote(Authority)}}
+                  authority.path = {{HoconText.Quote(Authority)}}
                 }
                 """;
         }
@@ -49,7 +50,4 @@ internal sealed record CertificatePaths(string Folder)
         return $"export {TlsClient.AuthorityVariable}={Authority} "
             + $"{TlsClient.CertificateVariable}={GetCertificatePath(file)} {TlsClient.KeyVariable}={GetKeyPath(file)}";
     }
-
-    private static string Quote(string text) =>
-        $"\"{text.Replace("\\", "\\\\").Replace("\"", "\\\"")}\"";
 }

@@ -34,7 +34,7 @@ internal static class EndpointList
 
     private static string[] Parse(string source, string text, Action<string> reportError)
     {
-        var words = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var words = EndpointAddress.Split(text);
         if (words.Length is 0 or > MaxCount)
             reportError($"{source} must have 1 to {MaxCount} addresses, such as 127.0.0.1:2391,127.0.0.1:2392.");
         foreach (var word in words)

@@ -12,14 +12,14 @@ internal sealed class ChildNode(string name, ClusterFiles files, bool debug)
     /// <summary>A hidden option that <c>cluster</c> passes to its child processes, so that they exit when it does.</summary>
     public const string FollowInput = "--follow-stdin";
 
-    private readonly TaskCompletionSource<int> _exited = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _exited = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();
     private Process? _process;
     private bool _isStopping;
     private bool _isKilled;
 
-    /// <summary>Completes with the exit code after all output has been relayed.</summary>
-    public Task<int> Exited => _exited.Task;
+    /// <summary>Completes when the process has exited and all its output has been relayed.</summary>
+    public Task Exited => _exited.Task;
 
     /// <summary>
     /// Starts the process from a dedicated thread. The thread must outlive the process, because Linux sends the parent-death signal
@@ -67,16 +67,10 @@ internal sealed class ChildNode(string name, ClusterFiles files, bool debug)
             process.BeginOutputReadLine();
             process.BeginErrorReadLine();
             process.WaitForExit();
-            int exitCode;
-            lock (_lock)
-            {
-                exitCode = process.ExitCode;
-                _process = null;
-            }
-
+            lock (_lock) _process = null;
             if (!_isStopping)
-                ReportUnexpectedExit(exitCode);
-            _exited.SetResult(exitCode);
+                ReportUnexpectedExit(process.ExitCode);
+            _exited.SetResult();
         }
         catch (Exception e)
         {

@@ -1,6 +1,8 @@
 using ActorQuorum.Cli.Certificates;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Hocon;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Clusters;
@@ -74,7 +76,7 @@ internal sealed class ClusterFiles(string directory)
             // Write cluster.conf last, so that its presence implies that all other files exist.
             AtomicFile.Write(SharedConfig, MembersConfig(members) + (tls ? CreateCertificates(members) : ""), isPrivate: false);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             throw new CommandFailedException(
                 $"cannot write the cluster's files to {Location}: {e.Message.TrimEnd('.')}. Choose another directory with --data-dir.",
@@ -101,10 +103,8 @@ internal sealed class ClusterFiles(string directory)
 
     private string NodeConfig(string name)
     {
-        var data = Path.Combine(Location, name)
-            .Replace("\\", "\\\\")
-            .Replace("\"", "\\\"");
-        return $"include \"cluster.conf\"\nactorquorum.node {{ name = {name}, data-dir = \"{data}\" }}\n";
+        var data = HoconText.Quote(Path.Combine(Location, name));
+        return $"include \"cluster.conf\"\nactorquorum.node {{ name = {name}, data-dir = {data} }}\n";
     }
 
     private CommandFailedException Mismatch(string found, string remedy) => new(

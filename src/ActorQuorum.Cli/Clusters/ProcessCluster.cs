@@ -6,6 +6,7 @@ using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Cli.Clusters;
@@ -117,7 +118,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
     {
         while (true)
         {
-            Task<int>[] running;
+            Task[] running;
             lock (_lock) running = [.. _children.Values.Select(child => child.Exited).Where(exited => !exited.IsCompletedSuccessfully)];
             if (running.Length == 0) return;
             await Task.WhenAll(running);
@@ -134,7 +135,7 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
         {
             // The cluster is stopping.
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             MergedLog.WriteOwnMessage("WRN", $"`aq cluster kill` and `aq cluster start` cannot reach this process: {e.Message}");
         }

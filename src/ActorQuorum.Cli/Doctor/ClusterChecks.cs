@@ -36,15 +36,16 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         [
             ClaimProblems(CheckMembers(), ProblemKind.NoSpareVoter, ProblemKind.CannotVote, ProblemKind.Withdrawn, ProblemKind.Removed),
             CheckLeader(),
-            CheckEach("connections", MemberFacts.AddConnections, ProblemKind.MemberUnreachable),
+            CheckEach("connections", facts => facts.AddConnections(), ProblemKind.MemberUnreachable),
             CheckVersions(),
-            CheckEach("clocks", (check, member, _) => MemberFacts.AddClock(check, member), ProblemKind.ClocksDiffer),
-            CheckEach("disk latency", MemberFacts.AddDiskLatency, ProblemKind.SlowFlushes, ProblemKind.SlowDisk, ProblemKind.DiskHung),
+            CheckEach("clocks", facts => facts.AddClock(), ProblemKind.ClocksDiffer),
             CheckEach(
-                "disk room", MemberFacts.AddFreeDiskSpace,
+                "disk latency", facts => facts.AddDiskLatency(), ProblemKind.SlowFlushes, ProblemKind.SlowDisk, ProblemKind.DiskHung),
+            CheckEach(
+                "disk room", facts => facts.AddFreeDiskSpace(),
                 ProblemKind.DiskFull, ProblemKind.DiskNearlyFull, ProblemKind.SmallDisk, ProblemKind.StoreNearDiskQuota),
-            CheckEach("descriptors", MemberFacts.AddDescriptors, ProblemKind.DescriptorsNearlyUsed, ProblemKind.FewDescriptors),
-            CheckEach("memory", MemberFacts.AddMemory, ProblemKind.MemoryNearlyFull, ProblemKind.StoreNearMemoryQuota),
+            CheckEach("descriptors", facts => facts.AddDescriptors(), ProblemKind.DescriptorsNearlyUsed, ProblemKind.FewDescriptors),
+            CheckEach("memory", facts => facts.AddMemory(), ProblemKind.MemoryNearlyFull, ProblemKind.StoreNearMemoryQuota),
             CheckCertificates(), CheckAlarms(), CheckLag(), CheckBackups(), CheckOtherProblems(),
         ];
     }
@@ -109,7 +110,8 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
 
     private Check CheckCertificates()
     {
-        var check = CheckEach("certificates", MemberFacts.AddCertificates, ProblemKind.CertificateExpiring, ProblemKind.TlsFilesUnusable);
+        var check = CheckEach(
+            "certificates", facts => facts.AddCertificates(), ProblemKind.CertificateExpiring, ProblemKind.TlsFilesUnusable);
         if (clientCertificateExpiry is not { } expiry) return check;
         check.Facts.Add($"this client until {MemberFacts.ToDay(expiry.Time)}");
         if (expiry.IsNear(now))
@@ -151,7 +153,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
     /// <summary>Reports the problems that no other check has claimed, so it must run last.</summary>
     private Check CheckOtherProblems()
     {
-        var check = CheckEach("other problems", (_, _, _) => { });
+        var check = CheckEach("other problems", _ => { });
         if (_unclaimedProblems.Count > 0 || _responding.Any(member => member.Examination is not null))
             check.Facts.AddRange(_unclaimedProblems.Select(problem => problem.Kind).Distinct().DefaultIfEmpty("none"));
         foreach (var problem in _unclaimedProblems) check.Fail(problem.Description, problem.Remedy);
@@ -161,12 +163,12 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
     /// <summary>
     /// Creates a check with the measurements of each responding member, and with the reported problems of the given kinds.
     /// </summary>
-    private Check CheckEach(string name, Action<Check, ExaminedMember, Examination> addFacts, params ProblemKind[] kinds)
+    private Check CheckEach(string name, Action<MemberFacts> addFacts, params ProblemKind[] kinds)
     {
         var check = new Check(name);
         foreach (var member in _responding)
         {
-            if (member.Examination is { } examination) addFacts(check, member, examination);
+            if (member.Examination is { } examination) addFacts(new(check, member, examination));
             else check.Unchecked.Add($"{member.Name} ({member.Version})");
         }
 

@@ -11,10 +11,7 @@ namespace ActorQuorum.Cli.Keys;
 internal sealed class KeyRangeSyntax : IOptionGroup
 {
     private readonly Argument<string> _key = new("KEY") { Description = "The key, or the key prefix with --prefix (\"\" for all)." };
-    private readonly Argument<string?> _end = new("RANGE_END")
-    {
-        Description = "The exclusive end of the range that begins at KEY.", Arity = ArgumentArity.ZeroOrOne,
-    };
+    private readonly OptionalArgument _end = new("RANGE_END", "The exclusive end of the range that begins at KEY.");
 
     private readonly Option<bool> _prefix = new("--prefix") { Description = "Select all keys that begin with KEY." };
     private readonly Option<bool> _fromKey = new("--from-key") { Description = "Select all keys that are greater than or equal to KEY." };

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Files;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Keys;
@@ -14,10 +15,7 @@ internal sealed class PutSyntax : IOptionGroup
     private const int MaxFileBytes = 64 << 20;
 
     private readonly Argument<string> _key = new("KEY") { Description = "The key." };
-    private readonly Argument<string?> _value = new("VALUE")
-    {
-        Description = "The new value. Put it after -- if it begins with a dash.", Arity = ArgumentArity.ZeroOrOne,
-    };
+    private readonly OptionalArgument _value = new("VALUE", "The new value. Put it after -- if it begins with a dash.");
 
     private readonly Option<string?> _file = new("--file")
     {
@@ -71,7 +69,7 @@ internal sealed class PutSyntax : IOptionGroup
 
             return UnsafeByteOperations.UnsafeWrap(content.GetBuffer().AsMemory(0, (int)content.Length));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             throw CommandFailedException.Usage($"cannot read the value from {path}: {e.Message}", e);
         }

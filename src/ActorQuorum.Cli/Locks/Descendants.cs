@@ -7,11 +7,10 @@ namespace ActorQuorum.Cli.Locks;
 
 /// <summary>
 /// Tracks and kills the descendants of this process on Linux, so that no process started under <c>aq lock</c> outlives the lock. This
-/// process becomes a child subreaper, which makes the kernel reparent orphaned descendants to it.
+/// process must be a child subreaper (<c>ProcessControl.AdoptOrphans</c>), so that the kernel reparents orphaned descendants to it.
 /// </summary>
 internal static partial class Descendants
 {
-    private const int SetChildSubreaper = 36;
     private const int AnyChild = 0;
     private const int NoHang = 1;
     private const int Exited = 4;
@@ -22,9 +21,6 @@ internal static partial class Descendants
 
     /// <summary>Whether this process has any children, running or exited.</summary>
     public static bool Exist => FindZombie() >= 0;
-
-    /// <summary>Makes this process the parent of each descendant whose own parent exits, so that none can leave the tree.</summary>
-    public static void AdoptOrphans() => _ = ProcessControl(SetChildSubreaper, 1, 0, 0, 0);
 
     /// <summary>Reaps adopted children that have exited (zombies).</summary>
     /// <param name="command">A child that must not be reaped here because .NET reads its exit code, or null.</param>
@@ -63,9 +59,6 @@ internal static partial class Descendants
         info.Clear();
         return WaitForState(AnyChild, 0, info, Exited | NoHang | KeepZombie) == 0 ? info[Environment.Is64BitProcess ? 4 : 3] : -1;
     }
-
-    [LibraryImport("libc", EntryPoint = "prctl")]
-    private static partial int ProcessControl(int option, nuint argument2, nuint argument3, nuint argument4, nuint argument5);
 
     [LibraryImport("libc", EntryPoint = "waitid")]
     private static partial int WaitForState(int idType, int id, Span<int> info, int options);

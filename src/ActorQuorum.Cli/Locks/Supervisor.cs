@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.Cli.Locks;
@@ -35,7 +36,7 @@ internal static partial class Supervisor
     public static async Task<int> RunAsync(string pipe, string[] command)
     {
         var lease = new DeadlineReader(pipe, s_grace);
-        Descendants.AdoptOrphans();
+        ProcessControl.AdoptOrphans();
         using var signals = new SignalForwarder(isForeground: false);
         try
         {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Platform.Files;
 using Serilog.Core;
 using Serilog.Events;
 using Serilog.Parsing;
@@ -16,9 +17,8 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         new MessageTemplateParser().Parse("{Dropped} log lines were dropped here, because the output is too slow or its disk is full");
 
     // A Channel would need the thread pool to wake its reader, so a starved pool would lose the last lines before a shutdown.
-#pragma warning disable CA2213 // Other threads may still log. The collection needs no disposal, because it uses no wait handle.
+    // Other threads may still log. The collection needs no disposal, because it uses no wait handle.
     private readonly BlockingCollection<LogEvent> _queue = new(MaxQueuedEvents);
-#pragma warning restore CA2213
     private readonly TimeSpan _flushTimeout;
 
     private readonly ILogEventSink _inner;
@@ -59,7 +59,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
             useOutput();
             return true;
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure.IsIOError)
         {
             return false;
         }

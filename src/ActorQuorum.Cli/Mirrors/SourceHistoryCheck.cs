@@ -14,51 +14,38 @@ namespace ActorQuorum.Cli.Mirrors;
 /// (<see cref="KeyCount"/>) in the state file still match the source's history. A compaction can remove that evidence. The mirror then
 /// continues only if it would neither replace a value in the target nor bring back a deleted key, or if the operator confirms the source.
 /// </remarks>
-internal sealed class SourceHistoryCheck
+/// <param name="source">The source.</param>
+/// <param name="target">The target, which must have only the mirror's writes.</param>
+/// <param name="state">The evidence of the history that was copied.</param>
+/// <param name="isConfirmed">Whether the operator has passed <c>--continue-from</c>, which applies to the first check only.</param>
+internal sealed class SourceHistoryCheck(MirrorSide source, MirrorSide target, MirrorState state, bool isConfirmed)
 {
     /// <summary>
     /// How many keys to read for a truncated sample key, because one transaction can write several keys with that prefix.
     /// </summary>
     private const int MaxCandidates = 8;
 
-    private readonly MirrorSide _source;
-    private readonly MirrorSide _target;
-    private readonly MirrorState _state;
-    private long _highestRevision;
-    private bool _isConfirmed;
-
-    /// <param name="source">The source.</param>
-    /// <param name="target">The target, which must have only the mirror's writes.</param>
-    /// <param name="state">The evidence of the history that was copied.</param>
-    /// <param name="isConfirmed">Whether the operator has passed <c>--continue-from</c>, which applies to the first check only.</param>
-    public SourceHistoryCheck(MirrorSide source, MirrorSide target, MirrorState state, bool isConfirmed)
-    {
-        _source = source;
-        _target = target;
-        _isConfirmed = isConfirmed;
-        _state = state;
-        _highestRevision = state.Revision;
-        source.CheckPageAsync = CheckPageAsync;
-    }
+    private long _highestRevision = state.Revision;
+    private bool _isConfirmed = isConfirmed;
 
     /// <summary>Checks the source's history, and returns its current revision.</summary>
     public async Task<long> CheckAsync()
     {
-        if (_state.IsSourceReplaced)
-            throw Stop($"was restored or replaced. If only --from was wrong, delete the word 'replaced' in {_state.Path}");
-        var header = await _source.ReadHeaderAsync();
+        if (state.IsSourceReplaced)
+            throw Stop($"was restored or replaced. If only --from was wrong, delete the word 'replaced' in {state.Path}");
+        var header = await source.ReadHeaderAsync();
         await CheckAsync(header);
         var hasCopiedPuts = await HasFingerprintAsync();
-        var counted = _state.KeyCount is { } keyCount ? (await _source.TryRangeAsync(MirrorSide.CountAt(keyCount.Revision)))?.Count : null;
-        if (counted is not null && counted != _state.KeyCount!.Keys) throw OtherHistoryAt(_state.KeyCount.Revision);
+        var counted = state.KeyCount is { } keyCount ? (await source.TryRangeAsync(MirrorSide.CountAt(keyCount.Revision)))?.Count : null;
+        if (counted is not null && counted != state.KeyCount!.Keys) throw OtherHistoryAt(state.KeyCount.Revision);
 
         // All changes after the fingerprint are deletions.
-        var hasCopiedDeletions = _state.Revision <= (_state.VersionFingerprint?.Revision ?? long.MaxValue)
-            || (counted is not null && _state.KeyCount!.Revision == _state.Revision);
+        var hasCopiedDeletions = state.Revision <= (state.VersionFingerprint?.Revision ?? long.MaxValue)
+            || (counted is not null && state.KeyCount!.Revision == state.Revision);
         if (_isConfirmed)
         {
             // The next comparison of all keys collects new evidence.
-            if (!hasCopiedPuts) _state.VersionFingerprint = null;
+            if (!hasCopiedPuts) state.VersionFingerprint = null;
             _isConfirmed = false;
         }
         else if ((!hasCopiedPuts && await WouldReplaceValuesAsync()) || (!hasCopiedDeletions && await WouldUndoDeletionsAsync()))
@@ -77,14 +64,14 @@ internal sealed class SourceHistoryCheck
         StopPermanently($"has a different history at revision {revision}, so it was restored or replaced");
 
     private CommandFailedException CannotProve() => new(
-        $"the source cannot show that it still has the changes up to revision {_state.Revision}, because it was compacted or restored. "
-        + $"The target keeps its keys. If the source was not restored, add --continue-from {_state.Revision}. "
+        $"the source cannot show that it still has the changes up to revision {state.Revision}, because it was compacted or restored. "
+        + $"The target keeps its keys. If the source was not restored, add --continue-from {state.Revision}. "
         + "If it was, add --finish --without-source.");
 
     /// <summary>Whether the source provably has the sample key version, or no key was copied yet. Fails if it provably lacks it.</summary>
     private async Task<bool> HasFingerprintAsync()
     {
-        if (_state.VersionFingerprint is not { } fingerprint) return true;
+        if (state.VersionFingerprint is not { } fingerprint) return true;
         var request = new RangeRequest { Key = fingerprint.Key, Limit = MaxCandidates };
         var isKeyTruncated = fingerprint.Key.Length == VersionFingerprint.MaxKeyBytes;
         if (isKeyTruncated)
@@ -94,10 +81,10 @@ internal sealed class SourceHistoryCheck
         }
 
         // If the sample's revision is compacted, a later revision still has the sample unless the key has changed since.
-        foreach (var revision in (long[])[fingerprint.Revision, Math.Max(fingerprint.Revision, _state.Revision), 0])
+        foreach (var revision in (long[])[fingerprint.Revision, Math.Max(fingerprint.Revision, state.Revision), 0])
         {
             request.Revision = revision;
-            if (await _source.TryRangeAsync(request) is not { } found) continue;
+            if (await source.TryRangeAsync(request) is not { } found) continue;
             if (found.Kvs.Any(pair => VersionFingerprint.Of(pair) == fingerprint)) return true;
             var isContradicted = revision == fingerprint.Revision
                 ? !found.More
@@ -111,8 +98,8 @@ internal sealed class SourceHistoryCheck
     /// <summary>Whether the target has a value that the source lacks at the copied revision, or now if that is compacted.</summary>
     private async Task<bool> WouldReplaceValuesAsync()
     {
-        var revision = await _source.TryRangeAsync(MirrorSide.CountAt(_state.Revision)) is null ? 0 : _state.Revision;
-        return await SortedKeys.JoinAsync(_source.ReadAsync(revision), _target.ReadAsync())
+        var revision = await source.TryRangeAsync(MirrorSide.CountAt(state.Revision)) is null ? 0 : state.Revision;
+        return await SortedKeys.JoinAsync(source.ReadAsync(revision), target.ReadAsync())
             .AnyAsync(pair => pair.Right is not null && pair.Right.Value != pair.Left?.Value);
     }
 
@@ -120,15 +107,15 @@ internal sealed class SourceHistoryCheck
     /// Whether the source has a key that the target lacks, although the key is older than the copied revision. That is normal only while
     /// a comparison of all keys is incomplete.
     /// </summary>
-    private async Task<bool> WouldUndoDeletionsAsync() => _state.IsComplete
-        && await SortedKeys.JoinAsync(_source.ReadAsync(keysOnly: true), _target.ReadAsync(keysOnly: true))
-            .AnyAsync(pair => pair.Right is null && pair.Left!.CreateRevision <= _state.Revision);
+    private async Task<bool> WouldUndoDeletionsAsync() => state.IsComplete
+        && await SortedKeys.JoinAsync(source.ReadAsync(keysOnly: true), target.ReadAsync(keysOnly: true))
+            .AnyAsync(pair => pair.Right is null && pair.Left!.CreateRevision <= state.Revision);
 
     /// <summary>
     /// Checks the source after each page of keys, because it can be restored while a read is being retried. etcd's recommended restore
     /// skips revisions and compacts, so a sample that has vanished after such a jump is enough to stop.
     /// </summary>
-    private async Task CheckPageAsync(ResponseHeader header)
+    public async Task CheckPageAsync(ResponseHeader header)
     {
         var hasJumped = header.Revision - _highestRevision >= RollbackDetector.MinSkippedRevisions;
         await CheckAsync(header);
@@ -137,15 +124,15 @@ internal sealed class SourceHistoryCheck
 
     private async Task CheckAsync(ResponseHeader header)
     {
-        if (header.ClusterId != _state.Source) throw Stop("is now a different cluster, so it was restored or replaced");
+        if (header.ClusterId != state.Source) throw Stop("is now a different cluster, so it was restored or replaced");
         if (header.Revision < _highestRevision)
             throw StopPermanently($"has gone back from revision {_highestRevision} to {header.Revision}, so it has lost data");
-        var seenRevision = Math.Max(_highestRevision, _state.Revision);
+        var seenRevision = Math.Max(_highestRevision, state.Revision);
 
         // A restored ActorQuorum cluster skips many revisions, so its revision does not decrease. After a jump of that size, ask the source
         // whether it has lost the revision that the mirror saw last.
         var mayHaveSkipped = seenRevision > 0 && header.Revision - seenRevision >= RollbackDetector.MinSkippedRevisions;
-        if (mayHaveSkipped && await _source.HasLostAsync(seenRevision)) throw OtherHistoryAt(seenRevision);
+        if (mayHaveSkipped && await source.HasLostAsync(seenRevision)) throw OtherHistoryAt(seenRevision);
         _highestRevision = header.Revision;
     }
 
@@ -154,7 +141,7 @@ internal sealed class SourceHistoryCheck
     /// </summary>
     private CommandFailedException StopPermanently(string problem)
     {
-        _state.SaveSourceAsReplaced();
+        state.SaveSourceAsReplaced();
         return Stop(problem);
     }
 }

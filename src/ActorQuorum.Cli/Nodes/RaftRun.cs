@@ -2,6 +2,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Cli.Native;
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.RoleScripting;
 using Serilog.Extensions.Logging;
 
@@ -41,7 +42,7 @@ internal static class RaftRun
         {
             throw CommandFailedException.Usage($"roles.{e.Message}", e);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             throw new CommandFailedException(e.Message, e);
         }

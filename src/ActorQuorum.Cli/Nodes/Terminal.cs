@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Nodes;
 
@@ -25,7 +26,7 @@ internal static partial class Terminal
             using var terminal = File.OpenHandle("/dev/tty");
             return ForegroundGroup((int)terminal.DangerousGetHandle()) == OwnGroup();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             return false; // There is no terminal.
         }

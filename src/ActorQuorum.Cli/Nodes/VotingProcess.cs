@@ -1,6 +1,7 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Voting;
@@ -45,7 +46,7 @@ internal sealed class VotingProcess(VotingNode node, ILogger logger)
         {
             throw CommandFailedException.Usage(e.Message, e);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             throw new CommandFailedException(e.Message, e);
         }

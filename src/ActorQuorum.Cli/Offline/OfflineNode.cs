@@ -86,7 +86,7 @@ internal sealed class OfflineNode : IOptionGroup
         {
             return work();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             throw new CommandFailedException(e.Message, e);
         }
@@ -106,7 +106,7 @@ internal sealed class OfflineNode : IOptionGroup
                 await whenRunning(e);
             }
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             throw new CommandFailedException(e.Message, e);
         }

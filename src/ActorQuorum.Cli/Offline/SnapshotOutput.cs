@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Platform.Files;
 using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Cli.Offline;
@@ -65,7 +66,7 @@ internal sealed class SnapshotOutput : IDisposable
         {
             _output.Write(bytes);
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure.IsIOError)
         {
             throw new CommandFailedException($"cannot write the snapshot to standard output: {failure.Message}", failure);
         }

@@ -22,8 +22,8 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
         WriteObjects("Events", result.Events, change =>
         {
             WriteNumber("type", (long)change.Type);
-            WriteObject("kv", () => WriteFields(change.Kv));
-            if (change.PrevKv is { } previous) WriteObject("prev_kv", () => WriteFields(previous));
+            WriteObject("kv", change.Kv, WriteFields);
+            WriteObject("prev_kv", change.PrevKv, WriteFields);
         });
         json.WriteNumber("CompactRevision", result.CompactRevision);
         json.WriteBoolean("Canceled", result.Canceled);
@@ -33,8 +33,7 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
     public void WriteFields(PutResponse result)
     {
         WriteHeader(result.Header);
-        if (result.PrevKv is { } previous)
-            WriteObject("prev_kv", () => WriteFields(previous));
+        WriteObject("prev_kv", result.PrevKv, WriteFields);
     }
 
     public void WriteFields(RangeResponse result)
@@ -57,15 +56,15 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
         WriteHeader(result.Header);
         if (result.Succeeded) json.WriteBoolean("succeeded", true);
         if (result.Responses.Count == 0) return;
-        WriteObjects("responses", result.Responses, response => WriteObject("Response", () => WriteResponse(response)));
+        WriteObjects("responses", result.Responses, response => WriteObject("Response", response, WriteResponse));
     }
 
     private void WriteResponse(ResponseOp response)
     {
-        if (response.ResponseRange is { } range) WriteObject("response_range", () => WriteFields(range));
-        if (response.ResponsePut is { } put) WriteObject("response_put", () => WriteFields(put));
-        if (response.ResponseDeleteRange is { } delete) WriteObject("response_delete_range", () => WriteFields(delete));
-        if (response.ResponseTxn is { } txn) WriteObject("response_txn", () => WriteFields(txn));
+        WriteObject("response_range", response.ResponseRange, WriteFields);
+        WriteObject("response_put", response.ResponsePut, WriteFields);
+        WriteObject("response_delete_range", response.ResponseDeleteRange, WriteFields);
+        WriteObject("response_txn", response.ResponseTxn, WriteFields);
     }
 
     private void WriteObjects<T>(string name, IEnumerable<T> items, Action<T> writeFields)
@@ -75,22 +74,22 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
         json.WriteEndArray();
     }
 
-    private void WriteObject(string name, Action members)
+    /// <summary>Writes a nested object, unless <paramref name="message"/> is null.</summary>
+    private void WriteObject<T>(string name, T? message, Action<T> writeFields) where T : class
     {
+        if (message is null) return;
         json.WritePropertyName(name);
-        json.WriteObject(members);
+        json.WriteObject(() => writeFields(message));
     }
 
-    public void WriteHeader(ResponseHeader? header, string name = "header")
+    public void WriteHeader(ResponseHeader? header, string name = "header") => WriteObject(name, header, WriteFields);
+
+    private void WriteFields(ResponseHeader header)
     {
-        if (header is null) return;
-        WriteObject(name, () =>
-        {
-            if (header.ClusterId != 0) json.WriteNumber("cluster_id", header.ClusterId);
-            if (header.MemberId != 0) json.WriteNumber("member_id", header.MemberId);
-            WriteNumber("revision", header.Revision);
-            if (header.RaftTerm != 0) json.WriteNumber("raft_term", header.RaftTerm);
-        });
+        WriteNumber("cluster_id", header.ClusterId);
+        WriteNumber("member_id", header.MemberId);
+        WriteNumber("revision", header.Revision);
+        WriteNumber("raft_term", header.RaftTerm);
     }
 
     private void WritePairs(string name, RepeatedField<KeyValue> pairs)
@@ -108,7 +107,8 @@ internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
         WriteNumber("lease", pair.Lease);
     }
 
-    private void WriteNumber(string name, long value)
+    // A decimal holds every long and every ulong exactly.
+    private void WriteNumber(string name, decimal value)
     {
         if (value != 0) json.WriteNumber(name, value);
     }

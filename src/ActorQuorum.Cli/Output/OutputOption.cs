@@ -20,7 +20,5 @@ internal sealed class OutputOption : Option<string?>
     public OutputFormat GetValue(ParseResult parsed) =>
         parsed.GetValue(this) is { } word ? Enum.Parse<OutputFormat>(word, ignoreCase: true) : _defaultFormat;
 
-#pragma warning disable CA1308 // The names on the command line are in lower case. They are not converted back.
     private static string GetName(OutputFormat format) => format.ToString().ToLowerInvariant();
-#pragma warning restore CA1308
 }

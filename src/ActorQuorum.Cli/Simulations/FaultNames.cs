@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Proofs;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Voting;
@@ -12,7 +12,10 @@ namespace ActorQuorum.Cli.Simulations;
 /// </summary>
 internal static class FaultNames
 {
-    private static readonly Dictionary<string, FaultKind> ByName = Enum.GetValues<FaultKind>().ToDictionary(fault => GetName(fault));
+    private static readonly Dictionary<string, FaultKind> ByName = new(SettingsSection.GetChoices<FaultKind>(), StringComparer.Ordinal);
+
+    private static readonly Dictionary<string, VotingFaultKind> VotingByName =
+        new(SettingsSection.GetChoices<VotingFaultKind>(), StringComparer.Ordinal);
 
     /// <summary>The name that enables membership changes. They are not faults, but are also selected with <c>--faults</c>.</summary>
     private const string Members = "members";
@@ -42,25 +45,19 @@ internal static class FaultNames
     /// <exception cref="CommandFailedException">There is no fault with this name.</exception>
     public static ImmutableArray<VotingFaultKind> ParseVoting(string text) => text switch
     {
-        "all" => [.. Enum.GetValues<VotingFaultKind>()],
+        "all" => [.. VotingByName.Values],
         "none" => [],
         _ => [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(ParseVotingFault)],
     };
 
-    private static VotingFaultKind ParseVotingFault(string name)
-    {
-        var kinds = Enum.GetValues<VotingFaultKind>();
-        foreach (var kind in kinds)
-            if (GetName(kind) == name) return kind;
-        throw CommandFailedException.Usage(
-            $"the broadcast election has no fault '{name}'; "
-            + $"use {string.Join(", ", kinds.Select(kind => GetName(kind)))}, or all, or none.");
-    }
+    private static VotingFaultKind ParseVotingFault(string name) =>
+        VotingByName.TryGetValue(name, out var fault)
+            ? fault
+            : throw CommandFailedException.Usage(
+                $"the broadcast election has no fault '{name}'; use {string.Join(", ", VotingByName.Keys)}, or all, or none.");
 
     private static FaultKind ParseFault(string name) =>
         ByName.TryGetValue(name, out var fault)
             ? fault
             : throw CommandFailedException.Usage($"there is no fault '{name}'; use {All}, or all, or none.");
-
-    private static string GetName(Enum fault) => JsonNamingPolicy.KebabCaseLower.ConvertName(fault.ToString());
 }

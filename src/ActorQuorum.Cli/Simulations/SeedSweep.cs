@@ -86,10 +86,9 @@ internal abstract class SeedSweep(SeedRange seeds)
             run();
             return null;
         }
-#pragma warning disable CA1031 // Every exception is a failure of the seed.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // Every exception is a failure of the seed.
             return error;
         }
     }

@@ -1,3 +1,4 @@
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Invariants;
@@ -78,7 +79,7 @@ internal sealed class SimulationBatch(RunSettings settings, TextWriter? trace, S
             AtomicFile.Write(path, verdict.ToHtml(), isPrivate: false);
             Console.WriteLine($"a diagram of the history: {path}");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             Console.WriteLine($"cannot write the diagram of the history to {path}: {e.Message}");
         }

@@ -15,10 +15,7 @@ internal static class DebugCommand
 {
     public static Command Build()
     {
-        var node = new Argument<string?>("NODE")
-        {
-            Description = "The name or ID of a member, or the client address (host:port) of any node.", Arity = ArgumentArity.ZeroOrOne,
-        };
+        var node = new OptionalArgument("NODE", "The name or ID of a member, or the client address (host:port) of any node.");
         var all = new Option<bool>("--all") { Description = "Show all members, side by side." };
         var command = new DocumentedCommand(
             "debug",

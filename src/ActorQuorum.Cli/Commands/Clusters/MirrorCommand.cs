@@ -6,6 +6,7 @@ using ActorQuorum.Cli.Mirrors;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Transport;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
@@ -67,7 +68,7 @@ internal static class MirrorCommand
                 if (parsed.GetValue(finish))
                     throw new CommandFailedException("interrupted before the target was verified. Run the command again.");
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e.IsIOError)
             {
                 throw new CommandFailedException($"{e.Message} Check --state, and that no other mirror is running.", e);
             }
@@ -108,6 +109,7 @@ internal static class MirrorCommand
         using var leaseRecords = new LeaseRecordFile($"{state.Path}.leases");
         var copier = new KeyCopier(source, target, writer, state, leaseRecords);
         var history = new SourceHistoryCheck(source, target, state, isConfirmed);
+        source.CheckPageAsync = history.CheckPageAsync;
         if (shouldFinish) await new MirrorFinish(target, writer, state, leaseRecords).FinishAsync(source, copier, history);
         else await new MirrorFollower(source, target, writer, state, copier, history).FollowAsync(stop);
     }

@@ -5,6 +5,7 @@ using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
@@ -62,7 +63,7 @@ internal static class SnapshotCommand
                 if (path == "-") await SnapshotDownload.PrintAsync(sources, client.Stop);
                 else (await SnapshotDownload.SaveAsync(sources, path, client.Stop)).Print(client.Format, path);
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e.IsIOError)
             {
                 throw new CommandFailedException(e.Message, e);
             }

@@ -19,10 +19,7 @@ internal static class ElectCommand
     public static Command Build()
     {
         var name = new Argument<string>("NAME") { Description = "The name of the election." };
-        var value = new Argument<string?>("VALUE")
-        {
-            Description = "The value that other clients see while this process is the leader.", Arity = ArgumentArity.ZeroOrOne,
-        };
+        var value = new OptionalArgument("VALUE", "The value that other clients see while this process is the leader.");
         var session = new SessionOptions();
         var namespaceOption = new NamespaceOption();
         var command = new DocumentedCommand(

@@ -14,10 +14,7 @@ internal static class TxnCommand
 {
     public static Command Build()
     {
-        var file = new Argument<string?>("FILE")
-        {
-            Description = "A file with the transaction [default: standard input].", Arity = ArgumentArity.ZeroOrOne,
-        };
+        var file = new OptionalArgument("FILE", "A file with the transaction [default: standard input].");
         var interactive = new Option<bool>("--interactive", "-i")
         {
             Description = "Prompt for each part, even if standard input is not a terminal.",

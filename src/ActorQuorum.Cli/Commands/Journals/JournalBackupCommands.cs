@@ -9,6 +9,7 @@ using ActorQuorum.Core.Clusters;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Journals;
@@ -115,7 +116,7 @@ internal static class JournalBackupCommands
                 ErrorLine.Write($"The journal '{prefix}' also has other clusters, or is changing. Back it up separately.");
             index.Write(folder);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             throw new CommandFailedException($"cannot write {folder}: {e.Message}", e);
         }

@@ -21,7 +21,7 @@ internal static class JournalClusterCommands
 
     public static DocumentedCommand BuildClusters()
     {
-        var id = new Argument<string?>("id") { Description = "Show the clusters of this persistence ID.", Arity = ArgumentArity.ZeroOrOne };
+        var id = new OptionalArgument("id", "Show the clusters of this persistence ID.");
         var command = new DocumentedCommand(
             "clusters", "Lists the journal's clusters and their slices. Exits with 1 if a cluster cannot serve the journal.",
             "aq journal clusters", "aq journal clusters alice") { id };
@@ -93,7 +93,7 @@ internal static class JournalClusterCommands
     public static DocumentedCommand BuildAccept()
     {
         var name = new Argument<string>("name") { Description = "The cluster's name in the journal." };
-        var endpoints = new Argument<string?>("endpoints") { Description = "Its new client addresses.", Arity = ArgumentArity.ZeroOrOne };
+        var endpoints = new OptionalArgument("endpoints", "Its new client addresses.");
         var confirmation = new Confirmation();
         var command = new DocumentedCommand(
             "accept", "Lets a restored or replaced cluster serve the journal again. It also records the new endpoints of a moved cluster.",

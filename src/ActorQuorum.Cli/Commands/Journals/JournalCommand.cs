@@ -5,6 +5,7 @@ using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using Command = System.CommandLine.Command;
 
@@ -85,7 +86,7 @@ internal static class JournalCommand
                 else counts = await ExportFile.WriteAsync(open.Router, open.Snapshots, selection.GetId(parsed), stream);
                 output.Commit(replaces: false);
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e.IsIOError)
             {
                 throw new CommandFailedException($"cannot write {path}: {e.Message}", e);
             }
@@ -123,7 +124,7 @@ internal static class JournalCommand
         });
     }
 
-    private static Argument<string?> IdArgument() => new("id") { Description = "A persistence ID.", Arity = ArgumentArity.ZeroOrOne };
+    private static OptionalArgument IdArgument() => new("id", "A persistence ID.");
 
     private static DocumentedCommand WithAction(DocumentedCommand command, OutputFormat format, Func<ParseResult, OpenJournal, Task> run) =>
         new JournalOptions(format) { WarnsIfEmpty = true }.Attach(command, run);
@@ -131,7 +132,7 @@ internal static class JournalCommand
     /// <summary>The options with which <c>show</c> and <c>export</c> select events, and the query that they translate to.</summary>
     private sealed class EventSelection
     {
-        private readonly Argument<string?> _id = IdArgument();
+        private readonly OptionalArgument _id = IdArgument();
         private readonly Option<string?> _tag = new("--tag") { Description = "Only the events with this tag." };
         private readonly Option<int?> _last = new("--last") { Description = "Begin with the last N events.", HelpName = "N" };
 

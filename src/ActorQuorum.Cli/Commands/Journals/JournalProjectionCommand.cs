@@ -22,7 +22,7 @@ internal sealed class JournalProjectionCommand
     private static readonly TimeSpan s_stopTimeout = ProjectionSettings.StopGracePeriod + TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(200);
 
-    private readonly Argument<string?> _name = new("name") { Description = "The projection's name.", Arity = ArgumentArity.ZeroOrOne };
+    private readonly OptionalArgument _name = new("name", "The projection's name.");
     private readonly Option<bool> _stop = new("--stop") { Description = "Stop its workers, and wait for their last batches." };
     private readonly Option<bool> _rebuild = new("--rebuild") { Description = "Restart from the first event. Run --stop first." };
     private readonly Option<bool> _continue = new("--continue") { Description = "Resume at its offset, and keep its read model as is." };

@@ -11,6 +11,7 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Joining;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Server.Etcd;
 
@@ -105,7 +106,7 @@ internal static class EtcdCommand
         {
             return StoredIdentity.IsUnused(options);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             // The node reports the error when it starts. Ignoring it here lets --check work while a node is running.
             return false;

@@ -58,7 +58,7 @@ internal static class RunCommand
         command.SetAction((parsed, _) =>
         {
             var isChild = parsed.GetValue(isChildProcess);
-            if (isChild) ParentDeath.KillOnParentExit();
+            if (isChild) ProcessControl.KillOnParentExit();
             var options = isChild ? LoadChild(configuration.GetSources(parsed)) : configuration.Load(parsed);
             return RunAsync(options, parsed.GetValue(runtime), parsed.GetValue(join), parsed.GetValue(debug), isChild);
         });

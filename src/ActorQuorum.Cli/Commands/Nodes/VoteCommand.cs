@@ -5,6 +5,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Hocon;
 using ActorQuorum.Configuration.Sources;
 using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.RoleScripting;
@@ -204,14 +205,11 @@ internal static class VoteCommand
             $$"""
             akka.remote.socket.tls {
               enabled = on
-              certificate { path = {{Quote(certificate)}}, key = {{Quote(key ?? "")}} }
-              authority.path = {{Quote(authority)}}
+              certificate { path = {{HoconText.Quote(certificate)}}, key = {{HoconText.Quote(key ?? "")}} }
+              authority.path = {{HoconText.Quote(authority)}}
             }
             """);
     }
-
-    private static string Quote(string path) =>
-        $"\"{path.Replace("\\", "\\\\").Replace("\"", "\\\"")}\"";
 
     /// <summary>
     /// Validates the role scripts (the programs that run when the node becomes master or slave) here, so that errors refer to command-line

@@ -2,6 +2,7 @@ using System.CommandLine;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Simulations;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit.Voting;
 using Spectre.Console;
@@ -163,7 +164,7 @@ internal static class SimulateCommand
         {
             return new(path) { NewLine = "\n" };
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             throw new CommandFailedException($"cannot write the trace to {path}: {e.Message}", e);
         }
