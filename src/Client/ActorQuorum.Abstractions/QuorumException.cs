@@ -160,4 +160,7 @@ public sealed class QuorumException : Exception
     internal bool IsKeyDenied => EtcdErrors.Mentions(Message, ErrorCode.Denied);
 
     internal ErrorCode Code => EtcdErrors.Read(Message);
+
+    /// <summary>Wraps this exception in one with the same error and cause, and by default the same message.</summary>
+    internal QuorumException Wrap(string? message = null) => new(Error, message ?? Message, this) { Cause = Cause };
 }

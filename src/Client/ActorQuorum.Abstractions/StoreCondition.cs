@@ -30,6 +30,9 @@ public sealed class StoreCondition
     internal static Compare CreatedAt(ByteString key, long revision) =>
         new() { Key = key, Target = Compare.Types.CompareTarget.Create, CreateRevision = revision };
 
+    internal static Compare Exists(ByteString key) =>
+        new() { Key = key, Target = Compare.Types.CompareTarget.Create, Result = Compare.Types.CompareResult.Greater, CreateRevision = 0 };
+
     internal static Compare ModifiedAt(ByteString key, long revision) =>
         new() { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = revision };
 

@@ -256,7 +256,7 @@ internal sealed class ClientGateway : IStoreGateway
         { Code: ErrorCode.NoSpace } => QuorumError.NoSpace,
         { Code: ErrorCode.TooLarge } => QuorumError.TooLarge,
         { Code: ErrorCode.NeedsUpgrade } => QuorumError.UpgradeNeeded,
-        { Failure: CallFailure.Rejected or CallFailure.WrongEndpoint } => QuorumError.Refused,
+        { IsRejection: true } => QuorumError.Refused,
         _ => isWrite ? QuorumError.OutcomeUnknown : QuorumError.TimedOut,
     };
 

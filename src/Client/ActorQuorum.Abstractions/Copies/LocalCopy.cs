@@ -109,9 +109,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
             if (state.Problem is not { } problem) continue;
             var hasTime = patience == Timeout.InfiniteTimeSpan || startedAt.Elapsed < patience;
             if (hasTime && IsOutage(problem)) continue;
-            throw problem is QuorumException known
-                ? new QuorumException(known.Error, known.Message, known) { Cause = known.Cause }
-                : new QuorumException(QuorumError.Refused, problem.Message, problem);
+            throw problem is QuorumException known ? known.Wrap() : new QuorumException(QuorumError.Refused, problem.Message, problem);
         }
 
         throw new ObjectDisposedException(nameof(LocalCopy));

@@ -122,7 +122,7 @@ internal sealed class PersistenceKeys
 
     /// <summary>The records that can contain events from a sequence number on.</summary>
     public KeyInterval Records(KeyName id, long fromSequenceNr) =>
-        WithPrefix(Key('e', id.Span)) with { Start = Record(id, Math.Max(0, fromSequenceNr)).Memory };
+        GetRange('e', id.Span) with { Start = Record(id, Math.Max(0, fromSequenceNr)).Memory };
 
     /// <summary>The prefix of a tag's index, or of the all-events index if <paramref name="tag"/> is the default value.</summary>
     public ByteString Index(KeyName tag) => tag.Span.IsEmpty ? AllIndex : Key('t', tag.Span);
@@ -140,7 +140,13 @@ internal sealed class PersistenceKeys
 
     public ByteString Chunk(Guid upload, long number) => Key('c', upload.ToByteArray(bigEndian: true), number);
 
-    public KeyInterval Chunks(Guid upload) => WithPrefix(Key('c', upload.ToByteArray(bigEndian: true)));
+    public KeyInterval Chunks(Guid upload) => GetRange('c', upload.ToByteArray(bigEndian: true));
+
+    /// <summary>Returns the range of the keys of one kind that begin with <paramref name="name"/>, or by default of all.</summary>
+    public KeyInterval GetRange(char kind, ReadOnlySpan<byte> name = default) => WithPrefix(Key(kind, name));
+
+    /// <summary>Returns the persistence ID of a key from <see cref="Head"/> or <see cref="Id"/>.</summary>
+    public KeyName GetName(ByteString key) => new(key.Memory[Ids.Length..]);
 
     /// <summary>The entry of a record in a tag's index, or in the index of all events if the tag is null.</summary>
     public ByteString IndexKey(string? tag, int epoch, KeyName id, long lastSequenceNr) => ByteString.CopyFrom(

@@ -28,7 +28,7 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
     /// <summary>The prefix of the deleted records that the projection still needs.</summary>
     public ByteString RetainedPrefix => Journal.Key(RetainedLetter, Name.Span);
 
-    public static KeyInterval GetAll(PersistenceKeys journal) => PersistenceKeys.WithPrefix(journal.Key(Letter));
+    public static KeyInterval GetAll(PersistenceKeys journal) => journal.GetRange(Letter);
 
     /// <summary>
     /// Parses a key from the range <see cref="GetAll"/>. Returns null if it is not a slot key, for example because it is a counters key.

@@ -63,17 +63,12 @@ internal sealed class HeldKeyMonitor
             _unwatchedKeys.Remove(key);
             if (_watches.Remove(key, out var watch))
             {
-                _ = StopWatchAsync(watch);
+                _ = watch.SignalAndDisposeAsync();
                 if (_unwatchedKeys.FirstOrDefault() is { } next && _unwatchedKeys.Remove(next)) StartWatch(next);
             }
 
             return _onLost.Remove(key, out var onLost) ? onLost : null;
         }
-    }
-
-    private static async Task StopWatchAsync(CancellationTokenSource watch)
-    {
-        using (watch) await watch.SignalAsync().AnyContext();
     }
 
     private void StartWatch(ByteString key)

@@ -73,7 +73,7 @@ internal sealed class LockQueueScanner(QuorumStore store)
     public async Task<(List<KeyValue> Blockers, long Revision, long KeyCount)> ListBlockersAsync(
         ByteString name, LockSharing sharing, CancellationToken cancellationToken)
     {
-        var request = LockWaiter.Select(GetKeys(name), PageKeys);
+        var request = GetKeys(name).ToRequest(PageKeys);
         request.LockName = name;
         request.OmitsReaders = sharing.IsReader;
         List<KeyValue> blockers = [];

@@ -75,7 +75,11 @@ internal sealed class LockSession : IAsyncDisposable
     /// <summary>Stops tracking a key that is known not to exist in the store.</summary>
     public void Remove(ByteString key)
     {
-        lock (_gate) Forget(key);
+        lock (_gate)
+        {
+            _keys.Remove(key);
+            _heldKeys.Remove(key);
+        }
     }
 
     /// <summary>Deletes a key from the store. If the request fails, it is retried in the background.</summary>
@@ -145,15 +149,9 @@ internal sealed class LockSession : IAsyncDisposable
     {
         lock (_gate)
         {
-            Forget(key);
+            Remove(key);
             if (!_isClosed && _cleanupTask.IsCompleted) _cleanupTask = Scheduler.Run(CleanUpAsync);
         }
-    }
-
-    private void Forget(ByteString key)
-    {
-        _keys.Remove(key);
-        _heldKeys.Remove(key);
     }
 
     private async Task CleanUpAsync()

@@ -47,9 +47,6 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
 
     public static byte[] Concat(ByteString name, ReadOnlySpan<byte> end) => [.. name.Span, .. end];
 
-    public static RangeRequest Select(KeyInterval keys, long limit) =>
-        new() { Key = ByteString.CopyFrom(keys.Start.Span), RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span), Limit = limit };
-
     /// <summary>Builds a transaction that adds a waiter and reads the queue, if it is short. An existing key is left unchanged.</summary>
     /// <remarks>
     /// <para>Every member executes the read, so it is in key order and stops at its limit. A sorted read would scan the whole queue.</para>
@@ -108,7 +105,7 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     /// <summary>Selects the key that was created first. Among many keys, a node selects the first waiter instead.</summary>
     public static RangeRequest First(ByteString name)
     {
-        var request = Select(AllKeys(name), limit: 1);
+        var request = AllKeys(name).ToRequest(limit: 1);
         request.SortTarget = RangeRequest.Types.SortTarget.Create;
         request.SortOrder = RangeRequest.Types.SortOrder.Ascend;
         request.LockName = name;
@@ -116,12 +113,8 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     }
 
     /// <summary>Builds a transaction that deletes this waiter's key, and fails instead if a blocker's key has been deleted.</summary>
-    public TxnRequest LeaveIfBlockedBy(ByteString blocker)
-    {
-        var exists = StoreCondition.CreatedAt(blocker, 0);
-        exists.Result = Compare.Types.CompareResult.Greater;
-        return new() { Compare = { exists }, Success = { new RequestOp { RequestDeleteRange = new() { Key = Key } } } };
-    }
+    public TxnRequest LeaveIfBlockedBy(ByteString blocker) =>
+        new() { Compare = { StoreCondition.Exists(blocker) }, Success = { new RequestOp { RequestDeleteRange = new() { Key = Key } } } };
 
     /// <summary>Selects this waiter's key and the keys created before it, newest first. Some may be data rather than waiters.</summary>
     public RangeRequest QueryPosition()
@@ -143,7 +136,7 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
 
     private static RangeRequest SelectQueue(ByteString name)
     {
-        var request = Select(LockQueueScanner.GetKeys(name), QueuePosition.MaxKeys);
+        var request = LockQueueScanner.GetKeys(name).ToRequest(QueuePosition.MaxKeys);
         request.KeysOnly = true;
         return request;
     }

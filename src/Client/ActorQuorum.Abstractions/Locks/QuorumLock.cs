@@ -14,7 +14,6 @@ namespace ActorQuorum.Locks;
 public sealed class QuorumLock : IAsyncDisposable
 {
     private readonly LockSession _session;
-    private readonly ByteString _key;
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenRegistration _lostRegistration;
     private readonly CancellationTokenRegistration _logRegistration;
@@ -23,7 +22,7 @@ public sealed class QuorumLock : IAsyncDisposable
 
     internal QuorumLock(LockSession session, string name, ByteString key, long fencingToken)
     {
-        (_session, Name, _key, FencingToken) = (session, name, key, fencingToken);
+        (_session, Name, Key, FencingToken) = (session, name, key, fencingToken);
         _logRegistration = session.Lease.Lost.UnsafeRegister(static self => ((QuorumLock)self!).LogLoss(), this);
         _lostRegistration = session.Lease.CancelWhenLost(_lost);
         session.MarkHeld(key, ReportLoss);
@@ -43,7 +42,7 @@ public sealed class QuorumLock : IAsyncDisposable
     /// A condition for <c>StoreTransaction.When</c> that is true until this lock is released or lost in the cluster. It stays false
     /// afterwards, even if this process acquires the same name again. It also works for a read lock and a semaphore slot.
     /// </summary>
-    public StoreCondition StillHeld => new(StoreCondition.CreatedAt(_key, FencingToken), StoreCondition.HasLease(_key, LeaseId));
+    public StoreCondition StillHeld => new(StoreCondition.CreatedAt(Key, FencingToken), StoreCondition.HasLease(Key, LeaseId));
 
     /// <summary>
     /// A token that is cancelled when the lock is released, or lost because the cluster is unreachable. Unless this process is paused,
@@ -65,7 +64,7 @@ public sealed class QuorumLock : IAsyncDisposable
     internal string LossCause => _lossCause
         ?? (_session.Lease.IsValid ? "its key was deleted, or its lease was revoked" : _session.Lease.LossCause);
 
-    internal ByteString Key => _key;
+    internal ByteString Key { get; }
 
     internal long LeaseId => _session.Lease.Id;
 
@@ -129,7 +128,7 @@ public sealed class QuorumLock : IAsyncDisposable
 
         // This marks the token before the next waiter can get the lock. The callbacks are not awaited, because one may wait for this call.
         _ = _lost.SignalAsync();
-        var wasHeld = !wasLost && _session.Lease.IsValid && await _session.DeleteAsync(_key, cancellationToken).AnyContext();
+        var wasHeld = !wasLost && _session.Lease.IsValid && await _session.DeleteAsync(Key, cancellationToken).AnyContext();
         if (!wasHeld) LogLoss();
         return wasHeld;
     }

@@ -104,6 +104,12 @@ internal static class Scheduler
         return Task.CompletedTask;
     }
 
+    /// <summary>Cancels the source, and disposes it after its callbacks have run.</summary>
+    public static async Task SignalAndDisposeAsync(this CancellationTokenSource source)
+    {
+        using (source) await source.SignalAsync().AnyContext();
+    }
+
     /// <summary>
     /// Use this on every await instead of <c>ConfigureAwait(false)</c>. In production it is the same as <c>ConfigureAwait(false)</c>. In a
     /// simulation it does the opposite and captures the <see cref="SchedulingContext"/>, so that the continuation runs on the simulator's

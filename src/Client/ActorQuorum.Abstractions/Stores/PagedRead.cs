@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
-using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
 
@@ -21,11 +20,7 @@ internal static class PagedRead
         QuorumStore store, KeyInterval keys, int firstPageKeys, Consistency consistency,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var request = new RangeRequest
-        {
-            Key = UnsafeByteOperations.UnsafeWrap(keys.Start), RangeEnd = UnsafeByteOperations.UnsafeWrap(keys.RangeEnd),
-            Limit = firstPageKeys,
-        };
+        var request = keys.ToRequest(firstPageKeys);
         ClusterEpoch? epoch = null;
         var pages = s_pager.ReadAsync(request, next => TryReadAsync(store, next, consistency, cancellationToken));
         await foreach (var page in pages.AnyContext())

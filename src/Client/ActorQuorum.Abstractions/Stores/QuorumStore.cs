@@ -171,8 +171,7 @@ public sealed class QuorumStore
     {
         ArgumentNullException.ThrowIfNull(range);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
-        var request = new RangeRequest { Key = Start(range), RangeEnd = End(range), Limit = limit };
-        var (response, revision) = await ReadAsync(request, consistency, cancellationToken).AnyContext();
+        var (response, revision) = await ReadAsync(range.Interval.ToRequest(limit), consistency, cancellationToken).AnyContext();
         return response.ToPage(revision);
     }
 
@@ -186,7 +185,8 @@ public sealed class QuorumStore
         StoreRange range, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(range);
-        var request = new RangeRequest { Key = Start(range), RangeEnd = End(range), CountOnly = true };
+        var request = range.Interval.ToRequest(limit: 0);
+        request.CountOnly = true;
         return (await ReadAsync(request, consistency, cancellationToken).AnyContext()).Response.Count;
     }
 
@@ -258,7 +258,11 @@ public sealed class QuorumStore
     public async Task<long> DeleteAsync(StoreRange range, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(range);
-        var request = new DeleteRangeRequest { Key = Start(range), RangeEnd = End(range) };
+        var request = new DeleteRangeRequest
+        {
+            Key = UnsafeByteOperations.UnsafeWrap(range.Interval.Start),
+            RangeEnd = UnsafeByteOperations.UnsafeWrap(range.Interval.RangeEnd),
+        };
         var result = await WriteAsync(CommandKind.DeleteRange, request, cancellationToken).AnyContext();
         return DeleteRangeResponse.Parser.ParseFrom(result.Payload.Span).Deleted;
     }
@@ -395,10 +399,6 @@ public sealed class QuorumStore
 
     internal IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
         _gateway.WatchAsync(watch, cancellationToken);
-
-    private static ByteString Start(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.Start);
-
-    private static ByteString End(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.RangeEnd);
 
     /// <exception cref="QuorumException">The store rejected the request.</exception>
     internal static CommandResult EnsureSuccess(CommandResult result) => result switch

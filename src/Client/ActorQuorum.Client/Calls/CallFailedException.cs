@@ -60,6 +60,9 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
 
     public bool MayHaveEffect => Failure is CallFailure.Unavailable or CallFailure.ResponseLost;
 
+    /// <summary>Whether the node has rejected the request itself, or does not serve such requests at this endpoint.</summary>
+    public bool IsRejection => Failure is CallFailure.Rejected or CallFailure.WrongEndpoint;
+
     /// <summary>Whether the server itself has reported that the request timed out.</summary>
     public bool HasTimedOutOnServer => Status?.Detail.StartsWith("etcdserver: request timed out", StringComparison.Ordinal) == true;
 

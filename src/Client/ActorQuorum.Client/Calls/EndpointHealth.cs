@@ -91,7 +91,7 @@ internal sealed class EndpointHealth(Endpoint endpoint)
         catch (CallFailedException e)
         {
             // A rejection, for example of a missing token, still shows that the node responds.
-            return e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint;
+            return e.IsRejection;
         }
         catch (ObjectDisposedException)
         {

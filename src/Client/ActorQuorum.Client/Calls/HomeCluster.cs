@@ -45,8 +45,8 @@ internal sealed class HomeCluster
     private volatile string? _header;
     private volatile string[]? _configured;
 
-    /// <summary>When the trial period began, or 0 if there is none.</summary>
-    private long _trialSince;
+    /// <summary>When the trial period began, or null if there is none.</summary>
+    private MonotonicTimestamp? _trialSince;
 
     public HomeCluster() => _epoch = new(Task.CompletedTask, _ended.Token);
 
@@ -103,7 +103,8 @@ internal sealed class HomeCluster
     {
         lock (_gate)
         {
-            var trialSince = Interlocked.Exchange(ref _trialSince, 0);
+            var trialSince = _trialSince;
+            _trialSince = null;
             var chosen = SeenCluster.Choose(seen, _configured ?? addresses, AcceptsForks);
             var isOther = chosen is not null && _current?.Fingerprint.Matches(chosen.Fingerprint) == false;
 
@@ -120,8 +121,8 @@ internal sealed class HomeCluster
                 Adopt(home.UpdateFrom(homeAsSeen, addresses), isOther ? chosen : null);
             if (!isOther || !MayChooseAnew || isHomeServing) return null;
 
-            if (trialSince != 0 && Scheduler.Time.GetElapsedTime(trialSince) >= s_trialPeriod) return chosen;
-            _trialSince = trialSince == 0 ? Scheduler.Time.GetTimestamp() : trialSince;
+            if (trialSince?.Elapsed >= s_trialPeriod) return chosen;
+            _trialSince = trialSince ?? MonotonicTimestamp.Now;
             return null;
         }
     }

@@ -136,8 +136,7 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
             var attempt = new SupervisedAttempt<MemberListResponse>(session, endpoint, Endpoint.StartClusterProbe, probe);
             return SeenCluster.From(endpoint.Address, await attempt.RunAsync(cancellationToken).AnyContext());
         }
-        catch (CallFailedException e)
-            when (e.Code != ErrorCode.OldToken && (e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint || e.LacksMethod))
+        catch (CallFailedException e) when (e.Code != ErrorCode.OldToken && (e.IsRejection || e.LacksMethod))
         {
             _rejectedAt.SetToNow();
             return null;

@@ -239,8 +239,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     private FailoverStep EndRound(Round round)
     {
         var earlierOutage = Outage;
-        if (!round.Failures.Exists(failure => failure.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint))
-            Outage = CallFailedException.Combine(round.Failures);
+        if (!round.Failures.Exists(failure => failure.IsRejection)) Outage = CallFailedException.Combine(round.Failures);
         round.Earlier = _previousRound?.Failures;
         _previousRound = round;
         _round = null;

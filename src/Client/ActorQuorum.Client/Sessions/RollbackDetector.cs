@@ -86,7 +86,7 @@ internal sealed class RollbackDetector(Session session)
                 new(RetryMode.Idempotent, deadline, Supervision.Hedges), cancellationToken).AnyContext();
             if (response.IsRevisionLost) session.Home.OnRolledBack(epoch);
         }
-        catch (CallFailedException e) when (e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint || e.LacksMethod)
+        catch (CallFailedException e) when (e.IsRejection || e.LacksMethod)
         {
             // Treat a rejected check as passed, so that a proxy that does not forward this method cannot fail other requests. Overload is
             // the exception, because a later check can succeed.

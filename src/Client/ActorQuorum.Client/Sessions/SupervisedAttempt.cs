@@ -117,7 +117,7 @@ internal sealed class SupervisedAttempt<T>(
             var pause = s_minHedgeInterval / 4;
             if (IsSafeToHedge && !IsResponseArriving && MayReachAnotherNode() && session.TryBeginHedge())
             {
-                if (copies.Count == MaxHedges) await EndAsync(copies.Dequeue()).AnyContext();
+                if (copies.Count == MaxHedges) await copies.Dequeue().SignalAndDisposeAsync().AnyContext();
                 var copy = new CancellationTokenSource();
                 copies.Enqueue(copy);
                 _ = SendHedgeAsync(outcome, copy.Token);
@@ -129,12 +129,7 @@ internal sealed class SupervisedAttempt<T>(
             await Task.Delay(pause, Scheduler.Time, ended).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        foreach (var copy in copies) await EndAsync(copy).AnyContext();
-
-        static async Task EndAsync(CancellationTokenSource copy)
-        {
-            using (copy) await copy.SignalAsync().AnyContext();
-        }
+        foreach (var copy in copies) await copy.SignalAndDisposeAsync().AnyContext();
     }
 
     /// <summary>

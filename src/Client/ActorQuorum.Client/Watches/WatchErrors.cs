@@ -40,7 +40,7 @@ internal static class WatchErrors
     public static CallFailedException Interrupted(Endpoint endpoint, Exception? error)
     {
         var failure = error is RpcException ended ? endpoint.TranslateException(ended) : error as CallFailedException;
-        if (failure is { Failure: not (CallFailure.Rejected or CallFailure.WrongEndpoint) }) return failure;
+        if (failure is { IsRejection: false }) return failure;
         return endpoint.CreateException(CallFailure.Unavailable, failure?.Message ?? "the node ended the watch", error);
     }
 }

@@ -83,7 +83,7 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
     {
         // The local copy's last error reveals an outage, unless the cluster has merely rejected its request.
         if (Copy.Current.Problem is QuorumException { Error: not (QuorumError.Refused or QuorumError.TooLarge) } error)
-            throw new QuorumException(error.Error, error.Message, error) { Cause = error.Cause };
+            throw error.Wrap();
         if (_abandoned is { IsCompleted: false } && ClientOutage is { } outage) throw outage;
     }
 
