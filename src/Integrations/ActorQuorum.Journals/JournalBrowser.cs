@@ -37,28 +37,21 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
     /// <summary>Lists the persistence IDs that have snapshots, with one read per ID.</summary>
     public async IAsyncEnumerable<KeyName> ListSnapshotIdsAsync()
     {
-        var remaining = GetKeys('s');
+        var remaining = keys.GetRange('s');
         var start = keys.Key('s').Length;
         while (await reader.FindFirstAsync(remaining, default).AnyContext() is { } key)
         {
             // A snapshot's key ends with the ID and an eight-byte sequence number.
             var id = KeyName.FromKey(key.Span[start..^sizeof(long)]);
-            remaining.Start = GetKeys('s', id).RangeEnd;
+            remaining.Start = keys.GetRange('s', id.Span).RangeEnd;
             yield return id;
         }
     }
 
     /// <summary>Lists the persistence IDs whose earlier events are in another cluster.</summary>
-    public IAsyncEnumerable<KeyName> ListMovedIdsAsync() => reader.ReadPagesAsync(GetKeys('h'), 1, default).SelectMany(page => page)
-        .Where(IsMoved).Select(entry => KeyName.FromKey(entry.Key.Span[keys.Key('h').Length..]));
-
-    public async Task<IdSummary> SummarizeAsync(string persistenceId)
-    {
-        var id = KeyName.Of(persistenceId);
-        var (head, _) = await reader.GetAsync(keys.Head(id), default).AnyContext();
-        var writes = await reader.CountAsync(GetKeys('e', id), default).AnyContext();
-        return new(persistenceId, Head.Decode(head), writes, await reader.CountAsync(GetKeys('s', id), default).AnyContext());
-    }
+    public IAsyncEnumerable<KeyName> ListMovedIdsAsync() =>
+        reader.ReadPagesAsync(keys.GetRange('h'), 1, default).SelectMany(page => page)
+            .Where(IsMoved).Select(entry => keys.GetName(entry.Key));
 
     /// <summary>
     /// Returns the number and total size (keys plus values) of a persistence ID's keys of one kind. For event records, it counts the events
@@ -68,7 +61,7 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
     {
         var count = 0L;
         var sizeBytes = 0L;
-        await foreach (var page in reader.ReadPagesAsync(GetKeys(kind, id), 1, default).AnyContext())
+        await foreach (var page in reader.ReadPagesAsync(keys.GetRange(kind, id.Span), 1, default).AnyContext())
         {
             count += kind == 'e' ? page.Sum(entry => EventRecord.TryDecode(entry, out _)?.Events.Count ?? 0) : page.Count;
             sizeBytes += page.Sum(entry =>
@@ -90,7 +83,4 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
             return false;
         }
     }
-
-    /// <summary>Returns the range of the keys of one kind, for one persistence ID or, by default, for all.</summary>
-    private KeyInterval GetKeys(char kind, KeyName id = default) => PersistenceKeys.WithPrefix(keys.Key(kind, id.Span));
 }

@@ -235,7 +235,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// </summary>
     private List<string> ToIds(IEnumerable<KeyValue> listed) =>
     [
-        .. listed.Where(entry => Head.DecodeEarlier(entry) == 0 && Slices.Contains(new KeyName(entry.Key.Memory[keys.Ids.Length..])))
+        .. listed.Where(entry => Head.DecodeEarlier(entry) == 0 && Slices.Contains(keys.GetName(entry.Key)))
             .Select(entry => new PackedReader(entry).Text()),
     ];
 

@@ -18,8 +18,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
     /// <summary>Overrides how range requests are sent. Null sends them directly to the store.</summary>
     public Func<RangeRequest, CancellationToken, Task<(RangeResponse Response, long Revision)>>? Send { get; init; }
 
-    public static RangeRequest Request(KeyInterval keys, int limit) =>
-        new() { Key = Txn.Wrap(keys.Start), RangeEnd = Txn.Wrap(keys.RangeEnd), Limit = limit };
+    public static RangeRequest Request(KeyInterval keys, int limit) => keys.ToRequest(limit);
 
     public async Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
     {

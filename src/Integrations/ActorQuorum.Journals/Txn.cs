@@ -15,9 +15,6 @@ internal static class Txn
     public static Compare ModifiedBefore(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Mod, Result = CompareResult.Less, ModRevision = revision };
 
-    public static Compare Exists(ByteString key) =>
-        new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Greater, CreateRevision = 0 };
-
     /// <summary>
     /// Tests that a persistence ID's highest sequence number is at most <paramref name="head"/>. A byte comparison works because the
     /// <see cref="IdRecord"/> begins with that number. The record of an ID that is being erased compares above all others.

@@ -125,9 +125,8 @@ internal sealed class JournalExport(JournalRouter router, MultiClusterSnapshots 
             var isSameHistory = await _reader.HasAsync(location, progress.Last, cancellationToken).AnyContext();
 
             // If the ID was erased and reused during the scan, the first and last exported events can be from different histories.
-            if (isSameHistory && progress.FirstWriterHash != progress.Last.WriterHash)
-                isSameHistory = await _reader.HasAsync(location, new(progress.First, progress.FirstWriterHash), cancellationToken)
-                    .AnyContext();
+            if (isSameHistory && progress.First.WriterHash != progress.Last.WriterHash)
+                isSameHistory = await _reader.HasAsync(location, progress.First, cancellationToken).AnyContext();
             if (isSameHistory)
                 isSameHistory = await _reader.HasAsync(location, progress.LastEventInSnapshots, cancellationToken).AnyContext();
 
@@ -275,10 +274,8 @@ internal sealed class JournalExport(JournalRouter router, MultiClusterSnapshots 
         /// <summary>Which cluster holds which of the ID's sequence numbers. Null if the scan of all events has not seen the ID.</summary>
         public List<(int Cluster, long First, long Last)>? ClusterRanges { get; set; }
 
-        /// <summary>The sequence number of the first exported event, or zero if there is none.</summary>
-        public long First { get; private set; }
-
-        public int FirstWriterHash { get; private set; }
+        /// <summary>The first exported event. Its sequence number is zero if there is none.</summary>
+        public EventFingerprint First { get; private set; }
 
         public EventFingerprint Last { get; private set; }
 
@@ -309,7 +306,7 @@ internal sealed class JournalExport(JournalRouter router, MultiClusterSnapshots 
         /// can exceed the record's <c>DeletedTo</c>, because a restore can bring back a record from before a delete.
         /// </summary>
         public long GetMissingTo(IdRecord record) =>
-            First == 0 || (Last.SequenceNr < record.Head && NewestSnapshot >= record.Head) ? record.Head : First - 1;
+            First.SequenceNr == 0 || (Last.SequenceNr < record.Head && NewestSnapshot >= record.Head) ? record.Head : First.SequenceNr - 1;
 
         public bool ShouldExport(FoundEvent found) => found.Event.SequenceNr > Last.SequenceNr && ClusterRanges!.Exists(range =>
             range.Cluster == found.ClusterIndex && found.Event.SequenceNr >= range.First && found.Event.SequenceNr <= range.Last);
@@ -317,9 +314,8 @@ internal sealed class JournalExport(JournalRouter router, MultiClusterSnapshots 
         public ExportedEvent Add(FoundEvent found)
         {
             var exported = new ExportedEvent(found);
-            if (First == 0) FirstWriterHash = found.Event.WriterHash;
-            if (First == 0) First = found.Event.SequenceNr;
             Last = new(found.Event.SequenceNr, found.Event.WriterHash);
+            if (First.SequenceNr == 0) First = Last;
             Checksum += exported.Checksum;
             return exported;
         }

@@ -112,8 +112,7 @@ internal sealed class IdDataEraser(PersistenceKeys keys, KeyName id)
         // Delete the chunks of an unfinished save first, and then each snapshot (key kind 's').
         if ((await reader.GetAsync(keys.Upload(id), cancellationToken).AnyContext()).Entry is { } marker)
             await DeleteAsync(marker, FindUpload(marker, isMarker: true)).AnyContext();
-        var manifests = PersistenceKeys.WithPrefix(keys.Key('s', id.Span));
-        await foreach (var page in reader.ReadPagesAsync(manifests, 1, cancellationToken).AnyContext())
+        await foreach (var page in reader.ReadPagesAsync(keys.GetRange('s', id.Span), 1, cancellationToken).AnyContext())
         {
             foreach (var manifest in page)
             {

@@ -35,7 +35,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         async topology =>
         {
             var (location, limit) = actor is null
-                ? (await IdLocation.FindAsync(router, topology, _id, isUrgent: false, cancellationToken).AnyContext(), long.MaxValue)
+                ? (await IdLocation.FindAsync(topology, _id, isUrgent: false, cancellationToken).AnyContext(), long.MaxValue)
                 : await actor.RequireForDeleteAsync(topology, cancellationToken).AnyContext();
             location.RequireNotErasing();
             to = EventDeleter.Limit(Math.Min(to, limit), location.Record.Head, mayExceed);
@@ -67,7 +67,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         };
         if (snapshot is not null && !step.ChecksSnapshot) await RequireSnapshotAsync(snapshot, cancellationToken).AnyContext();
 
-        var placement = await EventPlacement.FindAsync(router, location, from: 1, to, isUrgent: false, cancellationToken).AnyContext();
+        var placement = await EventPlacement.FindAsync(location, from: 1, to, isUrgent: false, cancellationToken).AnyContext();
         var formerOwners = placement.Ranges.FindAll(range => range.Cluster != location.Topology.GetOwner(_id));
         var isRecorded = formerOwners.Count > 0;
         if (isRecorded) await SendAsync(location.Cluster, step, cancellationToken).AnyContext();

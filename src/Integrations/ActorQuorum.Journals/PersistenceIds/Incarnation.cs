@@ -154,7 +154,7 @@ internal sealed class Incarnation(string persistenceId)
         var id = KeyName.Of(persistenceId);
         var location = await (topology is null
             ? IdLocation.FindAsync(Journal!, id, isUrgent: false, cancellationToken)
-            : IdLocation.FindAsync(Journal!, topology, id, isUrgent: false, cancellationToken)).AnyContext();
+            : IdLocation.FindAsync(topology, id, isUrgent: false, cancellationToken)).AnyContext();
         var stored = location.Record;
 
         // The history is this actor's if the writer of the last stored event is unknown (zero), is the expected one, or is this actor,

@@ -43,8 +43,7 @@ internal sealed record KnownSnapshot(
         var found = await Router.RunAsync(
             async topology =>
             {
-                var reads = await ConfirmedReads.OpenAsync(Router, topology, topology.Clusters[ClusterIndex], false, cancellationToken)
-                    .AnyContext();
+                var reads = await topology.Clusters[ClusterIndex].OpenReadsAsync(topology, isUrgent: false, cancellationToken).AnyContext();
                 return (await reads.Reader.RangeAsync(request, cancellationToken).AnyContext()).Response;
             },
             cancellationToken).AnyContext();

@@ -121,7 +121,7 @@ internal sealed class MultiClusterWriter(JournalRouter router, IndexPacking pack
         if (redirect.Result != AppendResult.EarlierHead) return false;
         try
         {
-            var location = await IdLocation.FindAsync(router, topology, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
+            var location = await IdLocation.FindAsync(topology, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
             var earlier = location.Record;
 
             // The stored history must end where the write expects, and must not be in the middle of an import (Head below ImportedTo) or an

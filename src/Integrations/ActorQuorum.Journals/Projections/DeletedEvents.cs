@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
@@ -23,12 +22,11 @@ internal static class DeletedEvents
     public static async Task<bool> ExistAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
         // The key kind 'h' holds one record per persistence ID.
-        var heads = cluster.Keys.Key('h');
         var reader = cluster.Reader;
-        var pages = reader.ReadPagesAsync(PersistenceKeys.WithPrefix(heads), FirstPageIds, cancellationToken);
+        var pages = reader.ReadPagesAsync(cluster.Keys.GetRange('h'), FirstPageIds, cancellationToken);
         await foreach (var head in pages.SelectMany(page => page).Where(AreIn).AnyContext())
         {
-            var id = new KeyName(head.Key.Memory[heads.Length..]);
+            var id = cluster.Keys.GetName(head.Key);
             var listed = id.IsHashed ? (await reader.GetAsync(cluster.Keys.Id(id), cancellationToken).AnyContext()).Entry : null;
             if (!IsOfSharding(id.Text ?? (listed is null ? "" : new PackedReader(listed).Text()))) return true;
         }

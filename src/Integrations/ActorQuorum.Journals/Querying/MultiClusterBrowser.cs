@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 
@@ -33,9 +34,13 @@ internal sealed class MultiClusterBrowser(JournalRouter router)
         async topology =>
         {
             var sum = new IdSummary(persistenceId, 0, 0, 0);
-            foreach (var cluster in topology.GetOwnerHistory(KeyName.Of(persistenceId)))
+            var id = KeyName.Of(persistenceId);
+            foreach (var cluster in topology.GetOwnerHistory(id))
             {
-                var (_, highest, writes, snapshots) = await Open(cluster).SummarizeAsync(persistenceId).AnyContext();
+                var (head, _) = await cluster.Reader.GetAsync(router.Keys.Head(id), default).AnyContext();
+                var writes = await cluster.Reader.CountAsync(router.Keys.GetRange('e', id.Span), default).AnyContext();
+                var highest = Head.Decode(head);
+                var snapshots = await cluster.Reader.CountAsync(router.Keys.GetRange('s', id.Span), default).AnyContext();
 
                 // The only cluster of a journal without a map has already checked the reads itself.
                 if (cluster.HasMap) await router.ConfirmAsync(topology, cluster, CancellationToken.None, cluster.UrgentStore).AnyContext();

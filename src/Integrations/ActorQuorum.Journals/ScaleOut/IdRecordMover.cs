@@ -104,13 +104,13 @@ internal sealed class IdRecordMover(JournalRouter router)
         // with the earlier events, and is set only once the record has been copied.
         var isMoving = topology.GetOwnerHistory(id).Count > 1 && !cluster.HasAllRecordsFor(id);
         if (!isMoving || !location.IsAtOwner || record.Earlier is not null) return location;
-        var reads = await ConfirmedReads.OpenAsync(router, topology, cluster, isUrgent: false, cancellationToken).AnyContext();
+        var reads = await cluster.OpenReadsAsync(topology, isUrgent: false, cancellationToken).AnyContext();
         var (idEntry, _) = await reads.Reader.GetAsync(cluster.Keys.Id(id), cancellationToken).AnyContext();
 
         // Zero means that the ID began in this cluster, so no former owner has a record of it.
         if (Head.DecodeEarlier(idEntry) == 0) return location;
         await MoveAsync(topology, id, cancellationToken).AnyContext();
-        var current = await IdLocation.FindAsync(router, topology, id, isUrgent: false, cancellationToken).AnyContext();
+        var current = await IdLocation.FindAsync(topology, id, isUrgent: false, cancellationToken).AnyContext();
         return current.Record.CreatedAt == record.CreatedAt ? current : throw new StaleRouteException();
     }
 
@@ -160,12 +160,11 @@ internal sealed class IdRecordMover(JournalRouter router)
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await router.VerifyAsync(former, cancellationToken).AnyContext();
-        var reader = (await ConfirmedReads.OpenAsync(router, topology, former, isUrgent: false, cancellationToken).AnyContext()).Reader;
+        var reader = (await former.OpenReadsAsync(topology, isUrgent: false, cancellationToken).AnyContext()).Reader;
 
         // The key kind 'h' holds one record per persistence ID.
-        var heads = former.Keys.Key('h');
-        var ids = reader.ReadPagesAsync(PersistenceKeys.WithPrefix(heads), PageIds, cancellationToken)
-            .SelectMany(page => page.Select(head => new KeyName(head.Key.Memory[heads.Length..])))
+        var ids = reader.ReadPagesAsync(former.Keys.GetRange('h'), PageIds, cancellationToken)
+            .SelectMany(page => page.Select(head => former.Keys.GetName(head.Key)))
             .Concat(new JournalBrowser(reader, former.Keys).ListSnapshotIdsAsync());
         List<KeyName> chunk = [];
         await foreach (var id in ids.AnyContext())
@@ -191,7 +190,7 @@ internal sealed class IdRecordMover(JournalRouter router)
         var newest = 0L;
         foreach (var former in topology.GetOwnerHistory(id).Skip(1))
         {
-            var reads = await ConfirmedReads.OpenAsync(router, topology, former, isUrgent: IsForWrite, cancellationToken).AnyContext();
+            var reads = await former.OpenReadsAsync(topology, isUrgent: IsForWrite, cancellationToken).AnyContext();
             var record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
             if (record.CreatedAt != 0) location ??= new(topology, former, id, record);
             if (await reads.Reader.FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken).AnyContext() is { } key)
@@ -214,8 +213,7 @@ internal sealed class IdRecordMover(JournalRouter router)
         IdLocation location, long newestSnapshot, CancellationToken cancellationToken)
     {
         var (topology, cluster, id, record) = location;
-        var reader = (await ConfirmedReads.OpenAsync(router, topology, cluster, isUrgent: IsForWrite, cancellationToken).AnyContext())
-            .Reader;
+        var reader = (await cluster.OpenReadsAsync(topology, isUrgent: IsForWrite, cancellationToken).AnyContext()).Reader;
         var (idEntry, _) = await reader.GetAsync(cluster.Keys.Id(id), cancellationToken).AnyContext();
         var persistenceId = id.Text ?? (idEntry is null ? "" : new PackedReader(idEntry).Text());
         if (record.IsSnapshotColocated)

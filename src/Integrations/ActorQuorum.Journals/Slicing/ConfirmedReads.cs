@@ -26,16 +26,6 @@ internal sealed class ConfirmedReads(JournalRouter router, JournalClusterClient 
     /// <summary>The reader, which throws <see cref="StaleRouteException"/> if the assignment has changed.</summary>
     public StoreReader Reader => field ??= new(store) { Send = assignment is null ? null : SendAsync };
 
-    public static async ValueTask<ConfirmedReads> OpenAsync(
-        JournalRouter router, JournalTopology topology, JournalClusterClient cluster, bool isUrgent, CancellationToken cancellationToken)
-    {
-        var store = cluster.GetStore(isUrgent);
-        var assignment = cluster.HasMap
-            ? cluster.VerifiedAssignment ?? await router.VerifyAsync(cluster, cancellationToken, store).AnyContext()
-            : null;
-        return assignment?.Version > topology.Version ? throw new StaleRouteException() : new(router, cluster, store, assignment);
-    }
-
     /// <summary>
     /// Whether this cluster has received all records of the ID's slice from its former owners, so that those need not be consulted.
     /// That is always true for a journal on a single cluster.

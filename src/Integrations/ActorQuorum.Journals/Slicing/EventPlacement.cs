@@ -33,7 +33,7 @@ internal sealed record EventPlacement(List<EventRange> Ranges, long LostTo = 0, 
     /// has some of them.
     /// </summary>
     public static async Task<EventPlacement> FindAsync(
-        JournalRouter router, IdLocation location, long from, long to, bool isUrgent, CancellationToken cancellationToken)
+        IdLocation location, long from, long to, bool isUrgent, CancellationToken cancellationToken)
     {
         var (topology, cluster, id, record) = location;
         var formerOwners = new Queue<JournalClusterClient>(
@@ -79,7 +79,7 @@ internal sealed record EventPlacement(List<EventRange> Ranges, long LostTo = 0, 
         // For a record without a link, the ID's entry in the list of IDs tells how many events precede this cluster.
         async Task<EarlierEvents?> ReadLinkFromIdListAsync()
         {
-            var reads = await ConfirmedReads.OpenAsync(router, topology, cluster, isUrgent, cancellationToken).AnyContext();
+            var reads = await cluster.OpenReadsAsync(topology, isUrgent, cancellationToken).AnyContext();
             var (listed, _) = await reads.Reader.GetAsync(cluster.Keys.Id(id), cancellationToken).AnyContext();
 
             // The record and the entry in the list of IDs are created and erased together, so the ID was erased meanwhile.
@@ -99,7 +99,7 @@ internal sealed record EventPlacement(List<EventRange> Ranges, long LostTo = 0, 
                 if (earlier.Cluster != EarlierEvents.Anywhere && earlier.Cluster != topology.Clusters.IndexOf(former)) continue;
                 cluster = former;
                 consulted.Add(cluster);
-                var reads = await ConfirmedReads.OpenAsync(router, topology, cluster, isUrgent, cancellationToken).AnyContext();
+                var reads = await cluster.OpenReadsAsync(topology, isUrgent, cancellationToken).AnyContext();
                 record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
             }
 

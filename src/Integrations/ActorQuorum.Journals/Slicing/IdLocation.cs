@@ -21,16 +21,15 @@ internal sealed record IdLocation(JournalTopology Topology, JournalClusterClient
     public bool IsAtOwner => Cluster == Topology.GetOwner(Id);
 
     public static Task<IdLocation> FindAsync(JournalRouter router, KeyName id, bool isUrgent, CancellationToken cancellationToken) =>
-        router.RunAsync(topology => FindAsync(router, topology, id, isUrgent, cancellationToken), cancellationToken);
+        router.RunAsync(topology => FindAsync(topology, id, isUrgent, cancellationToken), cancellationToken);
 
     /// <summary>Searches the ID's owner and then its former owners. For a new ID, it returns an empty record at the owner.</summary>
-    public static async Task<IdLocation> FindAsync(
-        JournalRouter router, JournalTopology topology, KeyName id, bool isUrgent, CancellationToken cancellationToken)
+    public static async Task<IdLocation> FindAsync(JournalTopology topology, KeyName id, bool isUrgent, CancellationToken cancellationToken)
     {
         var owners = topology.GetOwnerHistory(id);
         foreach (var cluster in owners)
         {
-            var reads = await ConfirmedReads.OpenAsync(router, topology, cluster, isUrgent, cancellationToken).AnyContext();
+            var reads = await cluster.OpenReadsAsync(topology, isUrgent, cancellationToken).AnyContext();
             var record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
             if (record.CreatedAt != 0) return new(topology, cluster, id, record);
 

@@ -66,16 +66,20 @@ internal sealed class JournalClusterClient
 
     public QuorumStore GetStore(bool isUrgent) => isUrgent ? UrgentStore : Store;
 
+    /// <summary>Begins reads that are only valid while this cluster's assignment is no newer than <paramref name="topology"/>.</summary>
+    public async ValueTask<ConfirmedReads> OpenReadsAsync(JournalTopology topology, bool isUrgent, CancellationToken cancellationToken)
+    {
+        var store = GetStore(isUrgent);
+        var assignment = HasMap ? VerifiedAssignment ?? await _router.VerifyAsync(this, cancellationToken, store).AnyContext() : null;
+        return assignment?.Version > topology.Version ? throw new StaleRouteException() : new(_router, this, store, assignment);
+    }
+
     /// <summary>Whether this cluster is known to have received all records of the ID's slice from its former owners.</summary>
     public bool HasAllRecordsFor(KeyName id) => VerifiedAssignment?.IsSettled(Slices.Of(id)) == true;
 
     /// <summary>Reads the key of the slice assignment, from <see cref="UnqueuedStore"/> unless another store is given.</summary>
     public async Task<RangeResponse> ReadAssignmentAsync(CancellationToken cancellationToken, QuorumStore? store = null) =>
         (await (store ?? UnqueuedStore).RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext()).Response;
-
-    /// <summary>Also returns the revision of the read, after which a watch can continue.</summary>
-    public async Task<(RangeResponse Found, long Revision)> ReadAssignmentAndRevisionAsync(CancellationToken cancellationToken) =>
-        await UnqueuedStore.RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext();
 
     /// <summary>Returns the assignment in a response, or null if the cluster has none.</summary>
     public SliceAssignment? FindAssignment(RangeResponse found) => found.Kvs.FirstOrDefault(entry => entry.Key == Keys.Share) is { } stored

@@ -68,7 +68,7 @@ internal sealed class JournalClusterGateway(JournalRouter router, JournalCluster
         }
         catch (QuorumException e) when (cluster.HasMap)
         {
-            var named = new QuorumException(e.Error, AddName(e.Message), e) { Cause = e.Cause };
+            var named = e.Wrap(AddName(e.Message));
             _breaker?.OnFailed(named);
             if (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown) router.ScheduleMapRefresh();
             throw named;

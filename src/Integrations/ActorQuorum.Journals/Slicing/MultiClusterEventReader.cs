@@ -81,8 +81,7 @@ internal sealed class MultiClusterEventReader(JournalRouter router, bool isUrgen
             {
                 Topology = topology, Cluster = topology.Clusters[location.Topology.Clusters.IndexOf(location.Cluster)],
             };
-            return EventPlacement.FindAsync(
-                router, current, Math.Max(from, location.Record.DeletedTo + 1), to, isUrgent, cancellationToken);
+            return EventPlacement.FindAsync(current, Math.Max(from, location.Record.DeletedTo + 1), to, isUrgent, cancellationToken);
         },
         cancellationToken);
 
@@ -112,7 +111,7 @@ internal sealed class MultiClusterEventReader(JournalRouter router, bool isUrgen
             async topology =>
             {
                 var owner = topology.GetOwner(location.Id);
-                var reads = await ConfirmedReads.OpenAsync(router, topology, owner, isUrgent, cancellationToken).AnyContext();
+                var reads = await owner.OpenReadsAsync(topology, isUrgent, cancellationToken).AnyContext();
                 return owner.Name != location.Cluster.Name
                     || await reads.Reader.CountAsync(replacements, cancellationToken).AnyContext() > 0;
             },

@@ -30,7 +30,7 @@ internal sealed class OutageCircuitBreaker(Func<Task> probe)
     {
         if (Volatile.Read(ref _outage) is not { } outage) return;
         _wasReadAttempted = true;
-        throw new QuorumException(outage.Error, outage.Message, outage) { Cause = outage.Cause };
+        throw outage.Wrap();
     }
 
     /// <summary>

@@ -37,7 +37,7 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalClusterClien
     private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private long? _lastResponseAt;
+    private MonotonicTimestamp? _lastResponseAt;
     private Task _polling = Task.CompletedTask;
 
     /// <summary>Whether the cluster that returned <paramref name="assignment"/>  has been replaced.</summary>
@@ -78,11 +78,10 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalClusterClien
 
     private Task PollAfterSilenceAsync()
     {
-        var time = Scheduler.Time;
         lock (_gate)
         {
-            if (_lastResponseAt is not { } last || time.GetElapsedTime(last) >= s_silence) _polling = PollOtherClustersAsync();
-            _lastResponseAt = time.GetTimestamp();
+            if (_lastResponseAt is not { } last || last.Elapsed >= s_silence) _polling = PollOtherClustersAsync();
+            _lastResponseAt = MonotonicTimestamp.Now;
             return _polling;
         }
     }

@@ -64,7 +64,7 @@ internal sealed class MultiClusterSnapshots(JournalRouter router, int chunkBytes
         foreach (var cluster in owners)
         {
             if ((clusterMask & (1L << topology.Clusters.IndexOf(cluster))) == 0) continue;
-            var reads = await ConfirmedReads.OpenAsync(router, topology, cluster, isUrgent, cancellationToken).AnyContext();
+            var reads = await cluster.OpenReadsAsync(topology, isUrgent, cancellationToken).AnyContext();
             await foreach (var listed in Open(cluster).ListAsync(reads.Reader, id, criteria, cancellationToken).AnyContext())
                 yield return listed;
             if (clusterMask == -1 && cluster != owners[^1] && reads.HasAllRecordsFor(id))

@@ -92,8 +92,8 @@ internal sealed class SnapshotDeleter(MultiClusterSnapshots snapshots, string pe
         }
 
         if (cluster == owner || !isMoveComplete) return;
-        var location = await IdLocation.FindAsync(_router, topology, _id, isUrgent: false, cancellationToken).AnyContext();
-        var reads = await ConfirmedReads.OpenAsync(_router, topology, cluster, isUrgent: false, cancellationToken).AnyContext();
+        var location = await IdLocation.FindAsync(topology, _id, isUrgent: false, cancellationToken).AnyContext();
+        var reads = await cluster.OpenReadsAsync(topology, isUrgent: false, cancellationToken).AnyContext();
         if (await reads.Reader.FindFirstAsync(cluster.Keys.Snapshots(_id, 0), cancellationToken).AnyContext() is not null) return;
 
         // The former owner has no snapshots left, so remove it from the clusters that the record lists.
@@ -112,7 +112,7 @@ internal sealed class SnapshotDeleter(MultiClusterSnapshots snapshots, string pe
     private async Task<bool> IsSnapshotColocatedAsync(
         JournalTopology topology, JournalClusterClient former, CancellationToken cancellationToken)
     {
-        var reads = await ConfirmedReads.OpenAsync(_router, topology, former, isUrgent: false, cancellationToken).AnyContext();
+        var reads = await former.OpenReadsAsync(topology, isUrgent: false, cancellationToken).AnyContext();
         return (await reads.ReadRecordAsync(_id, cancellationToken).AnyContext()).IsSnapshotColocated;
     }
 

@@ -34,7 +34,7 @@ internal sealed class StoredSnapshots(JournalClusterClient cluster, int chunkByt
 
         // In a multi-cluster journal, each member cluster has a slice assignment with its identity. Require that key, because a cluster
         // that was emptied would otherwise accept the write, and a cluster with stray data cannot rejoin the journal.
-        Compare[] isMember = cluster.HasMap ? [Txn.Exists(_keys.Share)] : [];
+        Compare[] isMember = cluster.HasMap ? [StoreCondition.Exists(_keys.Share)] : [];
         var txn = new TxnRequest { Compare = { conditions, isMember } };
         if (bytes.Length <= Uploads.ChunkBytes)
             return await TryPublishAsync(txn, id, sequenceNr, snapshot, check, cancellationToken).AnyContext();

@@ -49,7 +49,7 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     /// <summary>Deletes the hashes of erased IDs (key kind 'f'), which stored data can contain and nothing reads.</summary>
     public static async Task DeleteStoredHashesAsync(JournalClusterClient cluster, CancellationToken stop)
     {
-        var hashes = PersistenceKeys.WithPrefix(cluster.Keys.Key('f'));
+        var hashes = cluster.Keys.GetRange('f');
         if (await cluster.Reader.FindFirstAsync(hashes, stop).AnyContext() is not null)
             await cluster.Store.CommitAsync(new TxnRequest { Success = { Txn.Delete(hashes) } }, stop).AnyContext();
     }

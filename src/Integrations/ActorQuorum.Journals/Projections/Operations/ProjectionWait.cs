@@ -41,8 +41,7 @@ internal sealed class ProjectionWait(JournalRouter router, string name, string p
     {
         // A cluster that has just lost the ID's slice does not have its newest events.
         var owners = topology.GetOwnerHistory(_id);
-        var assignment = await owners[0].ReadAssignmentAsync(stop).AnyContext();
-        await router.ConfirmAsync(topology, owners[0], assignment, stop).AnyContext();
+        await router.ConfirmAsync(topology, owners[0], stop).AnyContext();
         foreach (var cluster in owners)
         {
             var registration = await ReadAsync(cluster, stop).AnyContext();
