@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum;
-using ActorQuorum.Client;
 using ActorQuorum.GenericHost;
 using ActorQuorum.Hosting.GenericHost;
 using ActorQuorum.LiveSettings;
@@ -47,14 +46,14 @@ public static class QuorumConfigurationExtensions
         var hasNode = builder.Services.Any(service => service.ServiceType.IsAssignableTo(typeof(IQuorumNode)));
         var registration = hasNode ? null : ClientRegistration.Find(builder.Services);
         var replacement = TestClusterOverride.FindClientOptions(builder.Configuration);
-        if (registration is not null) provider.Connect = () => WithOwnedClient(new(replacement ?? registration.Options));
+        if (registration is not null) provider.ClientOptions = replacement ?? registration.Options;
 
         // Adding the provider makes its first read. If that read fails, find the connection string that the built host would have, because
         // a test host adds its sources only during Build. The fallback returns null if that connection string is the same.
         provider.Fallback = () =>
             registration?.ReadFrom is { } read && ConfigurationPreviewBuilder.Read(builder, read) is { } late
                 && ClientRegistration.Differ(registration.Options, late)
-                ? () => WithOwnedClient(new(late))
+                ? late
                 : null;
         builder.Configuration.Add(provider);
         provider.Fallback = null;
@@ -86,10 +85,8 @@ public static class QuorumConfigurationExtensions
             if (registration?.Options.ReadAgain?.Invoke() is not { } latestOptions
                 || !ClientRegistration.Differ(activeOptions!, latestOptions)) return;
             activeOptions = latestOptions;
-            provider.SwitchTo(() => WithOwnedClient(new(latestOptions with { ReadAgain = registration.Options.ReadAgain })));
+            provider.SwitchTo(latestOptions with { ReadAgain = registration.Options.ReadAgain });
         }
-
-        static (QuorumStore, IDisposable) WithOwnedClient(QuorumClient client) => (client.Store, client);
     }
 
     /// <summary>Adds the keys under a prefix to a configuration without a host.</summary>
@@ -118,7 +115,7 @@ public static class QuorumConfigurationExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(store);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
-        return builder.Add(new QuorumConfigurationProvider(AsFolder(prefix), json, optional, patience) { Connect = () => (store, null) });
+        return builder.Add(new QuorumConfigurationProvider(AsFolder(prefix), json, optional, patience) { Store = store });
     }
 
     /// <summary>Keeps the last valid options of this type while their settings cannot be bound, or fail their validation.</summary>
@@ -179,7 +176,8 @@ public static class QuorumConfigurationExtensions
             _provider = provider;
             provider.StartLogging(services.GetRequiredService<ILogger<QuorumConfigurationProvider>>());
             services.GetRequiredService<RejectedSettings>().AddProblemSource(() => provider.Problem);
-            provider.Connect ??= () => (services.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumConfiguration)), null);
+            if (provider.ClientOptions is null)
+                provider.Store = services.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumConfiguration));
             provider.Start();
         }
 

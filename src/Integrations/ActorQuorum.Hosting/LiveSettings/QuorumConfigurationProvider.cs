@@ -1,3 +1,4 @@
+using ActorQuorum.Client;
 using ActorQuorum.Copies;
 using ActorQuorum.Hosting.LiveSettings;
 using ActorQuorum.Scheduling;
@@ -30,10 +31,9 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     private volatile ILogger _log = NullLogger.Instance;
     private volatile LocalCopy? _copy;
     private volatile HashSet<string> _warnings = [];
-    private IDisposable? _client;
+    private QuorumClient? _client;
     private int _referenceCount;
     private IReadOnlyDictionary<Bytes, StoreEntry>? _published;
-    private QuorumStore? _store;
 
     /// <summary>
     /// The period in which the client followed the cluster that the published settings came from. It ends when that cluster is restored or
@@ -46,14 +46,14 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// </summary>
     private volatile StoreEntry[] _retainedEntries = [];
 
-    /// <summary>
-    /// Opens the store, and also returns the client if this provider must dispose it. The property is null until a host's embedded node is
-    /// available.
-    /// </summary>
-    public Func<(QuorumStore Store, IDisposable? Client)>? Connect { get; set; }
+    /// <summary>The options of the client that this provider creates and disposes, or null if it is given a <see cref="Store"/>.</summary>
+    public QuorumClientOptions? ClientOptions { get; set; }
 
-    /// <summary>Called once if required settings cannot be read. It returns an alternative to <see cref="Connect"/>, or null.</summary>
-    public Func<Func<(QuorumStore Store, IDisposable? Client)>?>? Fallback { get; set; }
+    /// <summary>The store that has the settings. It is null until the client or a host's embedded node is available.</summary>
+    public QuorumStore? Store { get; set; }
+
+    /// <summary>Called once if required settings cannot be read. It returns other <see cref="ClientOptions"/> to try, or null.</summary>
+    public Func<QuorumClientOptions?>? Fallback { get; set; }
 
     /// <summary>Why the published settings differ from those in the cluster, or null if they do not.</summary>
     public string? Problem
@@ -115,10 +115,10 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     }
 
     /// <summary>Discards the current settings, and loads those of a different cluster.</summary>
-    public void SwitchTo(Func<(QuorumStore Store, IDisposable? Client)> connect)
+    public void SwitchTo(QuorumClientOptions options)
     {
         Stop();
-        Connect = connect;
+        ClientOptions = options;
         lock (_publishLock)
         {
             _names = new(json);
@@ -136,10 +136,15 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
     public void Start()
     {
-        if (_copy is not null || Connect is null) return;
-        (var store, _client) = Connect();
-        _store = store;
-        var copy = _copy = new(store, StoreRange.StartingWith(prefix));
+        if (_copy is not null) return;
+        if (ClientOptions is not null)
+        {
+            _client = new(ClientOptions);
+            Store = _client.Store;
+        }
+
+        if (Store is null) return;
+        var copy = _copy = new(Store, StoreRange.StartingWith(prefix));
         try
         {
             Scheduler.Wait(() => copy.LoadAsync(startupTimeout));
@@ -156,8 +161,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
             }
 
             var advice = error.Error == QuorumError.Refused ? "" : " To start without them, pass optional: true.";
-            var message = $"Cannot read the settings under '{prefix}': {error.Message.TrimEnd('.')}.{advice}";
-            throw new QuorumException(error.Error, message, error) { Cause = error.Cause };
+            throw error.Wrap($"Cannot read the settings under '{prefix}': {error.Message.TrimEnd('.')}.{advice}");
         }
         catch (QuorumException)
         {
@@ -256,7 +260,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
             _log.LogWarning("The settings stay as they are. {Reason}", Problem);
         }
 
-        if (state.IsCurrent) _sourceCluster = _store?.Gateway.Epoch;
+        if (state.IsCurrent) _sourceCluster = Store?.Gateway.Epoch;
         if (state.Entries == _published) return;
         _published = state.Entries;
         HashSet<string> warnings = [];
