@@ -32,7 +32,8 @@ internal sealed class ClusterFormation : IExtension
     private readonly MemberKeys _keys;
     private readonly JoinDelay _joinDelay;
     private readonly CancellationTokenSource _stopping = new();
-    private MemberLease? _lease;
+    private RenewedLease? _lease;
+    private CancellationTokenRegistration _abortWhenLost;
 
     public ClusterFormation(ExtendedActorSystem system, TimeSpan timeToLive)
     {
@@ -116,14 +117,14 @@ internal sealed class ClusterFormation : IExtension
     private async Task<bool> TryJoinAsync(JoinAttempt attempt, bool shouldBootstrap)
     {
         var time = QuorumSetup.GetLockOptions(System).Time;
-        var lease = _lease = new(System, _store, await RenewedLease.GrantAsync(_store.Leases, _timeToLive, time).ConfigureAwait(false));
+        var lease = _lease = await RenewedLease.GrantAsync(_store.Leases, _timeToLive, time).ConfigureAwait(false);
         if (!shouldBootstrap) await _keys.AddAsync(lease.Id, _stopping.Token).ConfigureAwait(false);
         else if (!await _keys.TryAddFirstAsync(lease.Id, _stopping.Token).ConfigureAwait(false)) return false;
 
         // If the lease's renewal is overdue ("at risk"), for example after a process pause, the key that was just written may be about to
         // expire. Give up this attempt.
         if (lease.WasAtRisk) return false;
-        lease.AbortSystemWhenLost();
+        _abortWhenLost = lease.Lost.UnsafeRegister(_ => Abort(lease.Reason), null);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, lease.AtRisk);
         try
         {
@@ -141,6 +142,17 @@ internal sealed class ClusterFormation : IExtension
         return await attempt.EndAsync(_stopping.Token).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Prevents a split brain when the lease is lost. That is shortly before the key expires, after which another process may bootstrap a
+    /// new cluster.
+    /// </summary>
+    private void Abort(string reason)
+    {
+        System.Log.Error(
+            "Aborting the actor system, because it lost its member key in ActorQuorum ({0}). Restart the process to join again", reason);
+        System.Abort();
+    }
+
     private async Task ReleaseAfterTerminationAsync(Task run)
     {
         await System.WhenTerminated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -149,8 +161,13 @@ internal sealed class ClusterFormation : IExtension
         await ReleaseAsync().ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Revokes the lease, which deletes the key. Call this only when the process is not a member and has no pending join request.
+    /// </summary>
     private async Task ReleaseAsync()
     {
-        if (Interlocked.Exchange(ref _lease, null) is { } lease) await lease.DisposeAsync().ConfigureAwait(false);
+        if (Interlocked.Exchange(ref _lease, null) is not { } lease) return;
+        _abortWhenLost.Unregister();
+        await lease.DisposeAsync().ConfigureAwait(false);
     }
 }

@@ -1,4 +1,5 @@
 using ActorQuorum.AkkaHosting.Membership;
+using ActorQuorum.Stores;
 using Akka.Cluster;
 using Akka.Event;
 
@@ -12,7 +13,7 @@ namespace ActorQuorum.AkkaHosting.Discovery;
 /// <param name="keys">The keys of the cluster's processes.</param>
 /// <param name="lease">The lease of this member's key.</param>
 /// <param name="contact">The member through which this member joined, or null if this member bootstrapped the cluster.</param>
-internal sealed class MemberKeyMonitor(Cluster cluster, MemberKeys keys, MemberLease lease, Contact? contact)
+internal sealed class MemberKeyMonitor(Cluster cluster, MemberKeys keys, RenewedLease lease, Contact? contact)
 {
     private static readonly TimeSpan s_checkInterval = TimeSpan.FromSeconds(1);
 
@@ -48,11 +49,10 @@ internal sealed class MemberKeyMonitor(Cluster cluster, MemberKeys keys, MemberL
     {
         if (!_isPublished)
         {
-            var key = keys.GetKey(lease.Id);
-            var deleted = $"its key {key} was deleted from ActorQuorum";
+            var deleted = $"its key {keys.GetKey(lease.Id)} was deleted from ActorQuorum";
             if (!await keys.TryMarkJoinedAsync(lease.Id, cancellationToken).ConfigureAwait(false)) return deleted;
             _isPublished = true;
-            lease.MonitorKey(key, onLost: () => Down(deleted));
+            keys.Monitor(lease, onLost: () => Down(deleted));
         }
 
         // Report a problem if this member is still joining and its contact's key has disappeared. The contact may have stopped before it

@@ -1,5 +1,6 @@
 using System.Globalization;
 using ActorQuorum.Etcd;
+using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Akka.Actor;
 using Google.Protobuf;
@@ -59,6 +60,9 @@ internal sealed class MemberKeys(QuorumStore store, Address self)
     /// <returns>False if its key was deleted.</returns>
     public Task<bool> TryMarkJoinedAsync(long lease, CancellationToken cancellationToken) =>
         TryCommitAsync(new StoreTransaction().WhenPresent(GetKey(lease)).Put(GetKey(lease), $"{Member} {self}", lease), cancellationToken);
+
+    /// <summary>Calls <paramref name="onLost"/> if someone deletes this process's key.</summary>
+    public void Monitor(RenewedLease lease, Action onLost) => new HeldKeyMonitor(store, lease).Add(GetKey(lease.Id).ToByteString(), onLost);
 
     private async Task<bool> TryCommitAsync(StoreTransaction transaction, CancellationToken cancellationToken) =>
         (await store.CommitAsync(transaction, cancellationToken).ConfigureAwait(false)).IsCommitted;
