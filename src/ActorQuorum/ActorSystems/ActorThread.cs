@@ -57,10 +57,9 @@ internal sealed class ActorThread : ExecutorService
         {
             work.Run();
         }
-#pragma warning disable CA1031 // An exception in an actor must not terminate the thread.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // An exception in an actor must not terminate the thread.
             _onError(cause);
         }
     }

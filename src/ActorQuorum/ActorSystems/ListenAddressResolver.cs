@@ -45,10 +45,9 @@ internal static class ListenAddressResolver
             var settings = AkkaSettings.Create(options);
             return settings.GetStringList("akka.remote.enabled-transports", []).Contains(Section) ? new(settings.GetConfig(Section)) : null;
         }
-#pragma warning disable CA1031 // Akka's reader throws many types of exceptions.
         catch (Exception)
-#pragma warning restore CA1031
         {
+            // Akka's reader throws many types of exceptions.
             return null;
         }
     }

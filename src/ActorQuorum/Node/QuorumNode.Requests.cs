@@ -19,9 +19,8 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
 
     // Expensive writes are proposed one at a time. Once in the log, a write delays all later ones, so the other expensive writes wait here,
     // where cheap writes can overtake them.
-#pragma warning disable CA2213 // A SemaphoreSlim needs no disposal unless its wait handle is used.
+    // A SemaphoreSlim needs no disposal unless its wait handle is used.
     private readonly SemaphoreSlim _expensiveWriteSlot = new(1);
-#pragma warning restore CA2213
 
     /// <inheritdoc/>
     public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>

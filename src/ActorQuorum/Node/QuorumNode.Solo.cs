@@ -111,10 +111,9 @@ public sealed partial class QuorumNode : ISoloNode
         {
             await RestartAsync(ShutdownReason.Reset, static () => null, Repair, CancellationToken.None).ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // This task is never awaited. The next state check detects the damage again.
         catch (Exception failure)
-#pragma warning restore CA1031
         {
+            // This task is never awaited. The next state check detects the damage again.
             _services.Logger.LogError(failure, "{Node} could not replace its data: {Reason}", _options.Name, failure.Message);
         }
     }
@@ -129,10 +128,9 @@ public sealed partial class QuorumNode : ISoloNode
             await RestartAsync(ShutdownReason.Reload, static () => null, _ => _instance.ReleaseKeys(), CancellationToken.None)
                 .ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // This task is never awaited. The node is then stopping, or has started again.
         catch (Exception failure)
-#pragma warning restore CA1031
         {
+            // This task is never awaited. The node is then stopping, or has started again.
             _services.Logger.LogError(failure, "{Node} could not reload its data: {Reason}", _options.Name, failure.Message);
         }
     }
@@ -259,10 +257,9 @@ public sealed partial class QuorumNode : ISoloNode
             changeStore(store);
             return null;
         }
-#pragma warning disable CA1031 // The node must start again after any failure, because callers wait for it.
         catch (Exception failure)
-#pragma warning restore CA1031
         {
+            // The node must start again after any failure, because callers wait for it.
             return failure;
         }
     }
@@ -280,10 +277,9 @@ public sealed partial class QuorumNode : ISoloNode
         {
             await StartNextInstanceAsync().ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // Any exception during the restart stops the node permanently.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // Any exception during the restart stops the node permanently.
             _instance.MarkAsLast();
             var reason = failure is null ? cause.Message : $"{failure.Message} {cause.Message}";
             var restartFailure = new IOException($"{_options.Name} could not restart: {reason}", failure ?? cause);

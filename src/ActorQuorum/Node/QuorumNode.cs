@@ -297,10 +297,9 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         {
             await instance.Completion.ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // Any exception stops the node.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // Any exception stops the node.
             await FailAsync(cause).ConfigureAwait(false);
         }
     }

@@ -35,9 +35,7 @@ internal sealed class PooledResponseBuffer : MemoryManager<byte>
     {
         // Allocate a little more, so that the array also fits slightly larger responses later.
         var array = TryTake(sizeBytes) ?? budget.AllocateResponse(sizeBytes + (sizeBytes / SlackDivisor / 2));
-#pragma warning disable CA2000 // The result refers to the buffer.
         return new PooledResponseBuffer(array).CreateMemory(sizeBytes);
-#pragma warning restore CA2000
     }
 
     /// <summary>Returns the memory of a response that is no longer read to the pool. Memory of any other origin is ignored.</summary>

@@ -45,10 +45,9 @@ internal abstract class TurnActor(ActorHost host, int turnLimit) : ActorBase
             _remainingInTurn = 0;
             EndTurn();
         }
-#pragma warning disable CA1031 // Fail-stop: no other actor of the node handles another message. Akka's supervision would act too late.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // Fail-stop: no other actor of the node handles another message. Akka's supervision would act too late.
             host.Lifetime.Fail(cause);
         }
 

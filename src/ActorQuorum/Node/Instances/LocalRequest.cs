@@ -160,10 +160,9 @@ internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory, Q
         {
             _outcome = await queries.ExecuteAsync(view, _call).ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // The caller gets the exception.
         catch (Exception failure)
-#pragma warning restore CA1031
         {
+            // The caller gets the exception.
             _outcome = failure;
         }
 

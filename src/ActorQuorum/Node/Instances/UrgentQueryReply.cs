@@ -23,10 +23,9 @@ internal sealed class UrgentQueryReply(UrgentQuery query) : IReplyTo
         {
             return view.Query(query.Query.ToCommand());
         }
-#pragma warning disable CA1031 // No failure of the disk may end the process from a background thread.
         catch (Exception)
-#pragma warning restore CA1031
         {
+            // No failure of the disk may end the process from a background thread.
             return null;
         }
     }

@@ -1,9 +1,9 @@
 namespace ActorQuorum.Platform.ReadScheduling;
 
 /// <summary>Aborts a read that has exceeded its cost limit. <see cref="ReadScheduler"/> restarts it with a higher limit.</summary>
-#pragma warning disable CA1032, CA1064 // It never leaves the node.
+#pragma warning disable CA1064 // It never leaves the node.
 internal sealed class LongReadException(long steps) : Exception("The read needs a larger lane.")
-#pragma warning restore CA1032, CA1064
+#pragma warning restore CA1064
 {
     /// <summary>A lower bound on the read's cost, in steps.</summary>
     public long Steps => steps;

@@ -41,10 +41,9 @@ internal sealed class ActorLifetime
         {
             work();
         }
-#pragma warning disable CA1031 // Fail-stop: any failure ends the node, but not the process.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // Fail-stop: any failure ends the node, but not the process.
             Fail(cause);
         }
     }

@@ -176,10 +176,9 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
         {
             run(work);
         }
-#pragma warning disable CA1031 // All actors of the node share this loop, so an exception must not stop it.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // All actors of the node share this loop, so an exception must not stop it.
             onError(cause);
         }
     }

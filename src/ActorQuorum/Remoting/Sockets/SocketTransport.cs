@@ -275,10 +275,9 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             if (certificate is not null) _ = PeerAdmission.Get(System).SuperviseAsync(association, certificate, Options.Host);
             _dialer.ResetBackoff();
         }
-#pragma warning disable CA1031 // Bad input from an unknown peer must affect only its own connection.
         catch (Exception cause)
-#pragma warning restore CA1031
         {
+            // Bad input from an unknown peer must affect only its own connection.
             await stream.DisposeAsync().ConfigureAwait(false);
             received?.Dispose();
             if (_stopping.IsCancellationRequested) return;

@@ -39,9 +39,8 @@ internal sealed class RedactedSnapshot(IFile snapshot, string path) : ReadOnlyFi
     /// <summary>One pass over the snapshot. It buffers the last bytes that it has read, because those may be the key.</summary>
     private sealed class Copy : IDisposable
     {
-#pragma warning disable CA2213 // Disposing a reader would close the snapshot.
+        // Disposing a reader would close the snapshot.
         private readonly SnapshotReader _reader;
-#pragma warning restore CA2213
         private readonly SnapshotWriter _writer;
         private readonly int _keyBytes;
         private byte[] _heldBack = [];

@@ -66,10 +66,9 @@ internal sealed class OverviewFeed(IQuorumNode node, IServedNode servedNode, Clu
                 overview = observer.Observe(node.Status, poll, history.Now);
                 (overview.ClusterName, overview.Embedded) = (servedNode.ClusterName, isEmbedded);
             }
-#pragma warning disable CA1031 // All readers get the exception.
             catch (Exception error)
-#pragma warning restore CA1031
             {
+                // All readers get the exception.
                 failure = error;
             }
 

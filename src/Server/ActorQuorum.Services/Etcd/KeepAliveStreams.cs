@@ -92,10 +92,9 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
 
                 pending.Writer.Complete();
             }
-#pragma warning disable CA1031 // The reader of the channel gets the exception.
             catch (Exception cause)
-#pragma warning restore CA1031
             {
+                // The reader of the channel gets the exception.
                 pending.Writer.Complete(cause);
             }
         }

@@ -53,10 +53,9 @@ internal sealed class StreamedCallExecutor(
             streamedResponse = ToResponse(
                 kind, await keys.SendAsync(Prepare(kind, call, caller) with { Requester = client }, cancellationToken));
         }
-#pragma warning disable CA1031 // The client gets every error as a status.
         catch (Exception error)
-#pragma warning restore CA1031
         {
+            // The client gets every error as a status.
             streamedResponse = ToResponse(errors.ToRpcException(error, CallService.Method, GetInterruption(error, call, startedAt)));
         }
 
