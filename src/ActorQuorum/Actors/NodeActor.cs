@@ -50,6 +50,10 @@ internal sealed class NodeActor : TurnActor
         FeatureLevelRollout featureLevels = new(context, replica.Health, replica.Store.Commands, replica.Logger);
         ProcessorRollout processors = new(context, replica.Options.Election, replica.Store.Processors, replica.Peers, replica.Logger);
         JournalCommandStamper journals = new(context, replica.Peers, space.Journals);
+        MemoryMonitor memory = new(
+            context, replica.Options, replica.Store.Limits, () => replica.Store.DeferredIndexBytes, replica.View.Values, replica.Memory,
+            replica.Problems, host.Lifetime);
+        memory.ReleaseOnTermination(pending.Memory);
 
         // The first check that objects decides. The lease manager updates its own state when it admits a request, so no later check may
         // delay a request about leases.
@@ -93,9 +97,7 @@ internal sealed class NodeActor : TurnActor
                 context, replica.Health, replica.Disk, replica.Peers, replica.Revisions, replica.Problems, replica.Metrics),
             new DeduplicationExpiry(context, replica.Options.Limits),
             new FileDescriptorMonitor(context, replica.Problems, replica.Descriptors),
-            new MemoryMonitor(
-                context, replica.Options, replica.Store.Limits, () => replica.Store.DeferredIndexBytes, replica.View.Values,
-                replica.Memory, replica.Problems, host.Lifetime, pending.Memory),
+            memory,
             journals,
         ];
     }

@@ -57,6 +57,7 @@ internal sealed class StorageActor : TurnActor
             host, replica.View, replica.StorageStatus, replica.Store, replica.Snapshots, replica.Revisions, replica.StorageLogger,
             _snapshots);
         OutcomeCheck? outcomeCheck = handlers is null ? null : new(host, replica.View, replica.Store, replica.Logger, handlers);
+        outcomeCheck?.ReportEarlierCrash();
         _applier = new(
             host, replica.View, replica.Options, replica.StorageStatus, replica.Store, replica.Snapshots, replica.Revisions,
             replica.Metrics, replica.StorageLogger, _waiters, _snapshots, stall, resync, outcomeCheck);

@@ -6,14 +6,9 @@ using ActorQuorum.Platform.Threads;
 namespace ActorQuorum.Requests;
 
 /// <summary>A request for a fresh snapshot to export, for example as a backup.</summary>
-/// <param name="ready">Called by the MaintenanceActor with the snapshot. The receiver must dispose the snapshot.</param>
-/// <param name="failed">Receives the reason if there is no snapshot.</param>
-internal sealed class ExportRequest(Action<SnapshotExport> ready, Action<QuorumError, string> failed)
-{
-    public void Ready(SnapshotExport export) => ready(export);
-
-    public void Failed(QuorumError error, string why) => failed(error, why);
-}
+/// <param name="Ready">Called by the MaintenanceActor with the snapshot. The receiver must dispose the snapshot.</param>
+/// <param name="Failed">Receives the reason if there is no snapshot.</param>
+internal sealed record ExportRequest(Action<SnapshotExport> Ready, Action<QuorumError, string> Failed);
 
 /// <summary>
 /// An open snapshot that is being exported, which one thread at a time can read. Its file is retained until this object is disposed, unless

@@ -19,54 +19,40 @@ namespace ActorQuorum.Actors.Processors;
 /// it. When the handlers cannot keep up, entries are skipped (load shedding), because each waiting comparison pins its view and that view's
 /// SSTables.
 /// </remarks>
-internal sealed class OutcomeCheck
+internal sealed class OutcomeCheck(ActorHost host, ReplicaView replica, KeyValueStore store, ILogger logger, HandlerThread thread)
 {
     private const int MaxBacklog = 128;
     private const int MaxBacklogBytes = 16 << 20;
 
-    private readonly ReplicaView _replica;
-    private readonly KeyValueStore _store;
-    private readonly ILogger _logger;
-    private readonly ActorHost _host;
-    private readonly HandlerThread _thread;
-    private readonly ProcessorSet _processors;
-
     /// <summary>
     /// Whether the last two processes both died during a comparison. One crash can be a kill or a bad command, but two suggest a faulty
-    /// build.
+    /// build. In <c>FatalCalls</c>, a comparison has its log index as the call ID, and all other handler calls have negative IDs.
     /// </summary>
-    private readonly bool _keepsCrashing;
+    private readonly bool _keepsCrashing = thread.CrashMarker.FatalCalls is [.., > 0, > 0];
 
     private int _backlog;
     private int _backlogBytes;
 
-    public OutcomeCheck(ActorHost host, ReplicaView replica, KeyValueStore store, ILogger logger, HandlerThread thread)
+    public ProcessorProblems Problems => thread.Problems;
+
+    private ProcessorSet Processors => field ??= store.Handlers.WithFailureCallback(LogFailure);
+
+    /// <summary>
+    /// Reports by log index that the previous process died during a comparison, if a snapshot already covers that entry. Otherwise the
+    /// entry is replayed, and <see cref="Schedule"/> reports the crash with the processor's name. Call this method once, at the start.
+    /// </summary>
+    public void ReportEarlierCrash()
     {
-        _replica = replica;
-        _store = store;
-        _logger = logger;
-        _host = host;
-        _thread = thread;
-        _processors = store.Handlers.WithFailureCallback(LogFailure);
-
-        // FatalCalls lists the handler calls in which earlier processes died. Comparisons use their log index as the call ID, and all other
-        // calls use negative IDs.
-        _keepsCrashing = thread.CrashMarker.FatalCalls is [.., > 0, > 0];
-
-        // Schedule normally reports such a crash with the processor's name, when the entry is replayed. If a snapshot already covers the
-        // entry, it is never replayed, so report the crash here by log index.
         if (thread.CrashMarker.FatalCalls is [.., > 0 and var index] && index <= replica.State.AppliedIndex)
             Problems.OnCrashedAt(index);
     }
-
-    public ProcessorProblems Problems => _thread.Problems;
 
     /// <summary>Queues the comparison of a command entry. Call this method once, just before the entry is applied.</summary>
     public void Schedule(Entry entry)
     {
         if (!OutcomeParts.Is(entry.Payload.Span)) return;
-        if (_store.Outcomes.Read(entry.Index, entry.Payload[Command.PrefixBytes..]) is not { } batch) return;
-        if (_thread.CrashMarker.FatalCalls.Contains(entry.Index))
+        if (store.Outcomes.Read(entry.Index, entry.Payload[Command.PrefixBytes..]) is not { } batch) return;
+        if (thread.CrashMarker.FatalCalls.Contains(entry.Index))
         {
             var names = batch.Outcomes.Select(outcome => ProcessFields.Of(outcome.Command.Memory).Name).Distinct();
             Problems.OnCrashed(string.Join("' or '", names));
@@ -77,29 +63,29 @@ internal sealed class OutcomeCheck
 
         // Skip entries from before the restart, because an earlier build of the handler may have produced them, and a difference would then
         // mean nothing.
-        if (_keepsCrashing || entry.Index <= _replica.RecoveredIndex) return;
+        if (_keepsCrashing || entry.Index <= replica.RecoveredIndex) return;
         if (Volatile.Read(ref _backlog) >= MaxBacklog || Volatile.Read(ref _backlogBytes) >= MaxBacklogBytes) return;
-        var job = new Job(this, _store.View, batch, entry.Index, _host.Now + _thread.TimeLimit);
+        var job = new Job(this, store.View, batch, entry.Index, host.Now + thread.TimeLimit);
         ChangeBacklog(1, job.SizeBytes);
-        _thread.Add(job);
+        thread.Add(job);
     }
 
     private void Compare(KeyValueView view, OutcomeBatch batch, long index, TimeSpan expiresAt)
     {
         // The draft is a scratch copy of the state, in which each command sees the writes of the previous ones.
-        var draft = new ProcessorDraft(view.Index, view.Revision, _processors);
-        _thread.CrashMarker.Begin(index);
+        var draft = new ProcessorDraft(view.Index, view.Revision, Processors);
+        thread.CrashMarker.Begin(index);
         foreach (var logged in batch.Outcomes)
         {
-            if (_host.Now > expiresAt || _thread.HasUrgentJob || _replica.IsStopping) return;
+            if (host.Now > expiresAt || thread.HasUrgentJob || replica.IsStopping) return;
             var fields = ProcessFields.Of(logged.Command.Memory);
             var name = fields.Name;
 
             // Take the leader's outcome without a comparison if no handler produced it, if this node lacks the processor, or if the
             // processor hangs here.
-            if (logged.Source != OutcomeSource.Handler || !_processors.TryFind(name, out _) || _thread.CountHungCalls(name) > 0)
+            if (logged.Source != OutcomeSource.Handler || !Processors.TryFind(name, out _) || thread.CountHungCalls(name) > 0)
                 draft.ApplyLogged(logged);
-            else if (!_thread.Call(name, fields.Payload, () => draft.Compare(fields, index, logged)))
+            else if (!thread.Call(name, fields.Payload, () => draft.Compare(fields, index, logged)))
                 Problems.OnDiffers(name);
         }
     }
@@ -110,9 +96,9 @@ internal sealed class OutcomeCheck
         Interlocked.Add(ref _backlogBytes, sizeBytes);
     }
 
-    private void LogFailure(string processor, long index, Exception cause) => _logger.LogWarning(
+    private void LogFailure(string processor, long index, Exception cause) => logger.LogWarning(
         cause, "{Node}: processor {Processor} failed in the comparison run for entry {Index}, which does not affect the leader's outcome",
-        _replica.Name, processor, index);
+        replica.Name, processor, index);
 
     private sealed class Job(OutcomeCheck check, KeyValueView view, OutcomeBatch batch, long index, TimeSpan expiresAt) : IHandlerJob
     {

@@ -230,12 +230,10 @@ internal sealed class DiskLimits(
         var description = disk.IsNearReserve ? $"The disk of {context.Name} has only {disk.FreeBytes >> 20} MiB free."
             : percent >= WarningPercent ? $"The store uses {percent:0} % of the space available to it on the disk of {context.Name}."
             : null;
-        if (description is null) problems.Clear(ProblemKind.DiskNearlyFull);
-        else
-            problems.Set(new(
-                ProblemKind.DiskNearlyFull,
-                $"{description} When the disk is full, the member is drained or the cluster rejects puts.",
-                "Delete keys and compact, remove other files from the disk, or enlarge it."));
+        problems.SetOrClear(
+            ProblemKind.DiskNearlyFull,
+            description is null ? null : $"{description} When the disk is full, the member is drained or the cluster rejects puts.",
+            "Delete keys and compact, remove other files from the disk, or enlarge it.");
     }
 
     /// <summary>A member's latest report.</summary>

@@ -11,26 +11,18 @@ internal sealed class FileDescriptorMonitor(
     BackgroundTaskContext context, ProblemRegistry problems, FileDescriptorBudget descriptors) : IBackgroundTask
 {
     private readonly Throttle _countThrottle = new(TimeSpan.FromSeconds(5));
-    private int? _reportedUse;
 
     public void Tick()
     {
         if (!descriptors.IsLimited) return;
         if (_countThrottle.Allows(context.Now)) descriptors.CountInBackground();
 
-        int? used = descriptors.AvailableForClients < descriptors.Limit / 10 ? descriptors.Used : null;
-        if (used == _reportedUse) return;
-        _reportedUse = used;
-        if (used is null)
-        {
-            problems.Clear(ProblemKind.DescriptorsNearlyUsed);
-            return;
-        }
-
-        problems.Set(new(
-            ProblemKind.DescriptorsNearlyUsed,
-            $"{context.Name} uses {used} of its {descriptors.Limit} file descriptors, "
-            + "and will reject new client connections before the descriptors run out.",
-            "Close unused client connections, or raise the limit (ulimit -n, or LimitNOFILE for systemd) and restart the member."));
+        var description = descriptors.AvailableForClients < descriptors.Limit / 10
+            ? $"{context.Name} uses {descriptors.Used} of its {descriptors.Limit} file descriptors, "
+                + "and will reject new client connections before the descriptors run out."
+            : null;
+        problems.SetOrClear(
+            ProblemKind.DescriptorsNearlyUsed, description,
+            "Close unused client connections, or raise the limit (ulimit -n, or LimitNOFILE for systemd) and restart the member.");
     }
 }

@@ -12,7 +12,9 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// share. It also adjusts the node's share of the default storage quota, and reports a problem to the operator while memory stays nearly
 /// full.
 /// </summary>
-internal sealed class MemoryMonitor : IBackgroundTask
+internal sealed class MemoryMonitor(
+    BackgroundTaskContext context, NodeOptions options, StoreLimits storeLimits, Func<long> getDeferredBytes, ValueStore? valueStore,
+    MemoryBudget memory, ProblemRegistry problems, ActorLifetime lifetime) : IBackgroundTask
 {
     /// <summary>
     /// How long a change of condition must last before the problem is raised or cleared, because short bursts are normal.
@@ -21,14 +23,6 @@ internal sealed class MemoryMonitor : IBackgroundTask
 
     private const string MoreMemory = "give the process more memory (its container's limit, or DOTNET_GCHeapHardLimit)";
 
-    private readonly NodeOptions _options;
-    private readonly StoreLimits _storeLimits;
-    private readonly Func<long> _getDeferredBytes;
-    private readonly ValueStore? _valueStore;
-    private readonly MemoryBudget _memory;
-    private readonly ProblemRegistry _problems;
-    private readonly BackgroundTaskContext _context;
-    private readonly ActorLifetime _lifetime;
     private TimeSpan? _changePendingSince;
     private bool _isRaised;
 
@@ -36,18 +30,8 @@ internal sealed class MemoryMonitor : IBackgroundTask
     /// When the node terminates, even by a failure, its usage is removed from the heap budget and the reservations in
     /// <paramref name="pending"/> are released.
     /// </summary>
-    public MemoryMonitor(
-        BackgroundTaskContext context, NodeOptions options, StoreLimits storeLimits, Func<long> getDeferredBytes, ValueStore? valueStore,
-        MemoryBudget memory, ProblemRegistry problems, ActorLifetime lifetime, MemoryBudget pending)
+    public void ReleaseOnTermination(MemoryBudget pending)
     {
-        _options = options;
-        _storeLimits = storeLimits;
-        _getDeferredBytes = getDeferredBytes;
-        _valueStore = valueStore;
-        _memory = memory;
-        _problems = problems;
-        _context = context;
-        _lifetime = lifetime;
         if (memory.Heap is not { } heap) return;
         lifetime.Completion.ContinueWith(
             _ =>
@@ -60,21 +44,21 @@ internal sealed class MemoryMonitor : IBackgroundTask
 
     public void Tick()
     {
-        _valueStore?.Cache.FitTo(_context.State.StoreBytes);
-        if (_memory.Heap is not { } heap) return;
+        valueStore?.Cache.FitTo(context.State.StoreBytes);
+        if (memory.Heap is not { } heap) return;
 
         // Add up the long-lived memory, in this order: the state, the value cache, maintenance buffers, the newest log entries, the cache
         // of rows read from SSTables, and the key trees that readers have built on demand.
-        var heldBytes = _context.State.MemoryBytes
-            + (_valueStore is null ? 0 : _valueStore.Cache.UsedBytes + _valueStore.MaintenanceMemoryBytes)
-            + Math.Min(_context.Replica.LogSizeBytes, _options.LogMemoryBytes) + _context.State.View.Index.Older.RowCache.MaxBytes
-            + _getDeferredBytes();
+        var heldBytes = context.State.MemoryBytes
+            + (valueStore is null ? 0 : valueStore.Cache.UsedBytes + valueStore.MaintenanceMemoryBytes)
+            + Math.Min(context.Replica.LogSizeBytes, options.LogMemoryBytes) + context.State.View.Index.Older.RowCache.MaxBytes
+            + getDeferredBytes();
         var (nodes, othersBytes) = heap.Report(this, heldBytes);
 
         // If the node has failed on another thread during this tick, the report above has added it to the heap budget again, so remove it.
-        if (_lifetime.HasEnded) heap.Remove(this);
-        if (_options.Log.QuotaBytes is null)
-            _storeLimits.QuotaBytes = GetQuotaShare(_options.Log.GetQuotaBytes(_options.Storage), nodes, othersBytes);
+        if (lifetime.HasEnded) heap.Remove(this);
+        if (options.Log.QuotaBytes is null)
+            storeLimits.QuotaBytes = GetQuotaShare(options.Log.GetQuotaBytes(options.Storage), nodes, othersBytes);
         UpdateDebouncedProblem(FindProblem(heap));
     }
 
@@ -97,7 +81,7 @@ internal sealed class MemoryMonitor : IBackgroundTask
             return Describe(
                 "connections", heap.Connections.ReservedBytes, heap.Connections.LimitBytes,
                 $"Let clients share connections, or {MoreMemory}.");
-        var clients = IsNearlyFull(heap.Clients) ? heap.Clients : _memory;
+        var clients = IsNearlyFull(heap.Clients) ? heap.Clients : memory;
         return IsNearlyFull(clients)
             ? Describe(
                 "requests and responses", clients.ReservedBytes, clients.LimitBytes,
@@ -107,17 +91,17 @@ internal sealed class MemoryMonitor : IBackgroundTask
 
     private NodeProblem Describe(string users, long usedBytes, long limitBytes, string remedy) => new(
         ProblemKind.MemoryNearlyFull,
-        $"The memory of {_context.Name} is nearly full: {users} use {usedBytes >> 20} of {limitBytes >> 20} MiB.", remedy);
+        $"The memory of {context.Name} is nearly full: {users} use {usedBytes >> 20} of {limitBytes >> 20} MiB.", remedy);
 
     private void UpdateDebouncedProblem(NodeProblem? problem)
     {
-        _changePendingSince = (problem is not null) == _isRaised ? null : _changePendingSince ?? _context.Now;
-        if (_context.Now - _changePendingSince >= DebounceTime)
+        _changePendingSince = (problem is not null) == _isRaised ? null : _changePendingSince ?? context.Now;
+        if (context.Now - _changePendingSince >= DebounceTime)
         {
             (_isRaised, _changePendingSince) = (!_isRaised, null);
-            if (!_isRaised) _problems.Clear(ProblemKind.MemoryNearlyFull);
+            if (!_isRaised) problems.Clear(ProblemKind.MemoryNearlyFull);
         }
 
-        if (_isRaised && problem is not null) _problems.Set(problem);
+        if (_isRaised && problem is not null) problems.Set(problem);
     }
 }

@@ -137,16 +137,10 @@ internal sealed class StateRepair(
         if (context.Replica.IsDivergent == _isProblemReported) return;
         _isProblemReported = !_isProblemReported;
         watches.SetSuspended(_isProblemReported);
-        if (!_isProblemReported)
-        {
-            problems.Clear(ProblemKind.StateDiffers);
-            return;
-        }
-
-        var problem = new NodeProblem(
-            ProblemKind.StateDiffers, $"The state of {context.Name} differs from that of other members, so it does not serve clients.",
+        problems.SetOrClear(
+            ProblemKind.StateDiffers,
+            _isProblemReported ? $"The state of {context.Name} differs from that of other members, so it does not serve clients." : null,
             "Start any member that is down. If a majority agrees, the repair is automatic. "
             + "Otherwise save a backup from each member, and restore the best one (docs/operate/corruption.md).");
-        problems.Set(problem);
     }
 }

@@ -160,9 +160,14 @@ public sealed class HeapBudgetTests
             new(RequestKind.Command, Consistency.Linearizable, put, TimeSpan.FromSeconds(7), new RecordedReply());
     }
 
-    private MemoryMonitor CreateWatch(Replica node) => new(
-        new BackgroundTaskContext(node.View, () => _now, _ => { }), node.Options, node.Store.Limits,
-        () => node.Store.Index.DeferredBytes, node.View.Values, node.Memory, node.Problems, _lifetime, _pending);
+    private MemoryMonitor CreateWatch(Replica node)
+    {
+        var monitor = new MemoryMonitor(
+            new BackgroundTaskContext(node.View, () => _now, _ => { }), node.Options, node.Store.Limits,
+            () => node.Store.Index.DeferredBytes, node.View.Values, node.Memory, node.Problems, _lifetime);
+        monitor.ReleaseOnTermination(_pending);
+        return monitor;
+    }
 
     private Replica CreateNode(StorageOptions? storage = null) => TestReplica.Create(
         new RecordedPeers(), TestReplica.Options with { Log = storage ?? new() }, new KeyValueStore(),
