@@ -37,6 +37,11 @@ internal static class CertificateHosts
     public static bool ListsHosts(this X509Certificate2 certificate) => certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
         .Any(names => names.EnumerateDnsNames().Any(name => name.Length > 0) || names.EnumerateIPAddresses().Any());
 
+    /// <summary>Returns the parts of the subject that consist of a common name alone, in their encoded order.</summary>
+    public static IEnumerable<X500RelativeDistinguishedName> ListCommonNames(this X509Certificate2 certificate) =>
+        certificate.SubjectName.EnumerateRelativeDistinguishedNames(reversed: false)
+            .Where(part => !part.HasMultipleElements && part.GetSingleElementType().Value == CommonNameId);
+
     /// <summary>.NET reads only names with a single attribute, so one such as <c>CN=host+OU=servers</c> is parsed here.</summary>
     private static IEnumerable<string?> ReadCommonNames(X500RelativeDistinguishedName name)
     {

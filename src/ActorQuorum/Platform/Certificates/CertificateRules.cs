@@ -13,8 +13,6 @@ namespace ActorQuorum.Platform.Certificates;
 internal sealed class CertificateRules(
     string section, IReadOnlyList<RevokedCertificates> revoked, IReadOnlyList<string> commonNames, IReadOnlyList<string> hostNames)
 {
-    private const string CommonNameId = "2.5.4.3";
-
     /// <summary>Returns what is wrong with a list of allowed hosts, or null.</summary>
     public static string? FindProblem(IEnumerable<string> hostNames) =>
         hostNames.FirstOrDefault(host => Uri.CheckHostName(host) == UriHostNameType.Unknown) is { } wrong
@@ -53,8 +51,7 @@ internal sealed class CertificateRules(
     /// </summary>
     private bool HasAllowedName(X509Certificate2 certificate)
     {
-        var names = certificate.SubjectName.EnumerateRelativeDistinguishedNames()
-            .Where(part => !part.HasMultipleElements && part.GetSingleElementType().Value == CommonNameId).ToList();
+        var names = certificate.ListCommonNames().ToList();
         return names.Count > 0 && names.TrueForAll(part => commonNames.Contains(part.GetSingleElementValue()));
     }
 

@@ -60,20 +60,14 @@ internal sealed class StrictStreamReader(Stream stream, int maxBytes, bool limit
     }
 
     /// <summary>Ends the reading of an endless input, such as <c>/dev/zero</c>, before it exhausts the memory.</summary>
-    private sealed class LimitedStream(Stream inner, int maxBytes) : Stream
+    private sealed class LimitedStream(Stream inner, int maxBytes) : SequentialStream
     {
         private long _bytesRead;
         private int? _lineNumber;
 
         public override bool CanRead => true;
 
-        public override bool CanSeek => false;
-
         public override bool CanWrite => false;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
         public void BeginLine(int number)
         {
@@ -90,10 +84,6 @@ internal sealed class StrictStreamReader(Stream stream, int maxBytes, bool limit
         }
 
         public override void Flush() => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
 
         public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 

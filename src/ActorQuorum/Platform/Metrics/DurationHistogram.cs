@@ -53,6 +53,17 @@ internal static class DurationBuckets
 
         return Seconds[^1];
     }
+
+    /// <summary>Returns the counts that were added between two readings of a histogram.</summary>
+    public static long[] GetAdded(IReadOnlyList<long> earlier, IReadOnlyList<long> later) =>
+        [.. earlier.Zip(later, (before, after) => after - before)];
+
+    /// <summary>Returns the counts that were added between two readings, or all counts of the later reading if none were added.</summary>
+    public static IReadOnlyList<long> GetRecentOrAll(IReadOnlyList<long> earlier, IReadOnlyList<long> later)
+    {
+        var added = GetAdded(earlier, later);
+        return added.Any(count => count > 0) ? added : later;
+    }
 }
 
 /// <summary>
@@ -75,10 +86,5 @@ internal sealed class RecentDurations
     }
 
     /// <summary>Returns the recent counts, or all counts if none are recent.</summary>
-    public ImmutableArray<long> GetCounts(DurationHistogram histogram)
-    {
-        var (older, all) = (_older, histogram.Counts);
-        ImmutableArray<long> recent = [.. all.Zip(older, (after, before) => after - before)];
-        return recent.Any(count => count > 0) ? recent : all;
-    }
+    public IReadOnlyList<long> GetCounts(DurationHistogram histogram) => DurationBuckets.GetRecentOrAll(_older, histogram.Counts);
 }

@@ -68,13 +68,10 @@ internal sealed class MetricFamily(Instrument instrument)
         foreach (var series in _series)
             if (series.HasTags(tags))
                 return series;
-        var added = _series.Count < MaxSeries ? new MetricSeries(tags.ToArray(), _bounds.Length) : Overflow();
-        if (!_series.Contains(added)) _series.Add(added);
-        return added;
+        if (_series.Count < MaxSeries) _series.Add(new(tags.ToArray(), _bounds.Length));
+        else if (_series.Count == MaxSeries) _series.Add(new([new("overflow", "true")], _bounds.Length));
+        return _series[^1];
     }
-
-    private MetricSeries Overflow() =>
-        _series[^1].IsOverflow ? _series[^1] : new MetricSeries([new("overflow", "true")], _bounds.Length) { IsOverflow = true };
 }
 
 /// <summary>The values for one set of tags. Guarded by the family's lock.</summary>
@@ -82,12 +79,8 @@ internal sealed class MetricSeries(KeyValuePair<string, object?>[] tags, int bou
 {
     private readonly long[] _buckets = new long[bounds + 1];
     private double _sum;
-    private long _count;
 
     public double Value { get; set; }
-
-    /// <summary>Whether this series aggregates all tag sets beyond the series limit.</summary>
-    public bool IsOverflow { get; init; }
 
     public bool HasTags(ReadOnlySpan<KeyValuePair<string, object?>> other)
     {
@@ -104,8 +97,7 @@ internal sealed class MetricSeries(KeyValuePair<string, object?>[] tags, int bou
         var at = Array.BinarySearch(boundaries, value);
         _buckets[at < 0 ? ~at : at]++;
         _sum += value;
-        _count++;
     }
 
-    public MetricSeriesSnapshot Snapshot() => new(tags, Value, [.. _buckets], _sum, _count);
+    public MetricSeriesSnapshot Snapshot() => new(tags, Value, [.. _buckets], _sum, _buckets.Sum());
 }

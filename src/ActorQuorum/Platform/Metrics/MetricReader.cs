@@ -39,13 +39,7 @@ internal sealed class MetricReader : IDisposable
     /// </summary>
     public IReadOnlyList<MetricFamilySnapshot> Collect()
     {
-        lock (_collectLock) return CollectLocked();
-    }
-
-    public void Dispose() => _listener.Dispose();
-
-    private IReadOnlyList<MetricFamilySnapshot> CollectLocked()
-    {
+        using var collecting = _collectLock.EnterScope();
         MetricFamily[] families;
         lock (_gate) families = [.. _families.Values];
         foreach (var family in families) family.BeginCollecting();
@@ -53,4 +47,6 @@ internal sealed class MetricReader : IDisposable
         MetricFamilySnapshot[] collected = [.. families.Select(family => family.Snapshot())];
         return [.. collected.Concat(Derive(collected)).OrderBy(family => family.Name, StringComparer.Ordinal)];
     }
+
+    public void Dispose() => _listener.Dispose();
 }

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
@@ -80,13 +79,11 @@ internal sealed class ClusterSampler
         {
             var activity = new Activity(
                 (after.Uptime - before.Uptime).TotalSeconds, after.Requests - before.Requests,
-                Subtract(after.WriteDurations, before.WriteDurations), Subtract(after.FlushDurations, before.FlushDurations));
+                DurationBuckets.GetAdded(before.WriteDurations, after.WriteDurations),
+                DurationBuckets.GetAdded(before.FlushDurations, after.FlushDurations));
             return activity is { Seconds: > 0, Requests: >= 0 } && activity.Writes.Concat(activity.Flushes).All(count => count >= 0)
                 ? activity
                 : null;
         }
-
-        private static long[] Subtract(ImmutableArray<long> after, ImmutableArray<long> before) =>
-            [.. after.Zip(before, (later, earlier) => later - earlier)];
     }
 }

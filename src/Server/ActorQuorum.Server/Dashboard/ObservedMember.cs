@@ -1,4 +1,5 @@
 using ActorQuorum.BackgroundTasks.Members;
+using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Server.Dashboard;
@@ -69,11 +70,6 @@ internal sealed class ObservedMember
         Silence = now - _lastResponseAt;
     }
 
-    private IReadOnlyList<long> GetRecentCounts(Func<PeerSummary, IReadOnlyList<long>> getCounts)
-    {
-        if (Summary is null) return [];
-        var (first, last) = (getCounts(_summaries.Peek()), getCounts(Summary));
-        long[] latest = [.. last.Zip(first, (after, before) => after - before)];
-        return latest.Any(count => count > 0) ? latest : last;
-    }
+    private IReadOnlyList<long> GetRecentCounts(Func<PeerSummary, IReadOnlyList<long>> getCounts) =>
+        Summary is null ? [] : DurationBuckets.GetRecentOrAll(getCounts(_summaries.Peek()), getCounts(Summary));
 }

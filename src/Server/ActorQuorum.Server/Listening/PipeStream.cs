@@ -1,9 +1,10 @@
 using System.IO.Pipelines;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>Adapts a duplex pipe to the stream that <c>SslStream</c> requires. That class reads and writes with memory buffers.</summary>
-internal sealed class PipeStream(IDuplexPipe pipe) : Stream
+internal sealed class PipeStream(IDuplexPipe pipe) : SequentialStream
 {
     private readonly Stream _input = pipe.Input.AsStream(leaveOpen: true);
     private readonly Stream _output = pipe.Output.AsStream(leaveOpen: true);
@@ -11,16 +12,6 @@ internal sealed class PipeStream(IDuplexPipe pipe) : Stream
     public override bool CanRead => true;
 
     public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         _input.ReadAsync(buffer, cancellationToken);
@@ -38,8 +29,4 @@ internal sealed class PipeStream(IDuplexPipe pipe) : Stream
     public override int Read(byte[] buffer, int offset, int count) => _input.Read(buffer, offset, count);
 
     public override void Write(byte[] buffer, int offset, int count) => _output.Write(buffer, offset, count);
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 }

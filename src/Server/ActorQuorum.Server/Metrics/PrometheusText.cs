@@ -37,8 +37,9 @@ internal static class PrometheusText
     private static void WriteFamily(MetricFamilySnapshot family, StringBuilder text)
     {
         var name = GetName(family);
+        var type = family.Kind.ToString().ToLowerInvariant();
         text.Append(CultureInfo.InvariantCulture, $"# HELP {name} {Escape(family.Description)}\n");
-        text.Append(CultureInfo.InvariantCulture, $"# TYPE {name} {GetTypeName(family.Kind)}\n");
+        text.Append(CultureInfo.InvariantCulture, $"# TYPE {name} {type}\n");
         foreach (var series in family.Series)
         {
             if (family.Kind == MetricKind.Histogram)
@@ -81,13 +82,6 @@ internal static class PrometheusText
 
     private static string Escape(string text) =>
         text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
-
-    private static string GetTypeName(MetricKind kind) => kind switch
-    {
-        MetricKind.Counter => "counter",
-        MetricKind.Gauge => "gauge",
-        _ => "histogram",
-    };
 
     private static string FormatNumber(double value) =>
         double.IsPositiveInfinity(value) ? "+Inf"

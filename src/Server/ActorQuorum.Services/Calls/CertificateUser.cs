@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using ActorQuorum.Platform.Certificates;
 
 namespace ActorQuorum.Server.Calls;
 
@@ -8,14 +9,11 @@ namespace ActorQuorum.Server.Calls;
 /// </summary>
 internal sealed record CertificateUser(string Name)
 {
-    private const string CommonName = "2.5.4.3";
-
     /// <summary>Returns the user of a valid certificate, or null if it has no common name.</summary>
     public static CertificateUser? FromCertificate(X509Certificate2 certificate)
     {
         // GetNameInfo would return another part of the subject if there is no common name.
-        var name = certificate.SubjectName.EnumerateRelativeDistinguishedNames(reversed: false)
-            .LastOrDefault(part => !part.HasMultipleElements && part.GetSingleElementType().Value == CommonName)?.GetSingleElementValue();
+        var name = certificate.ListCommonNames().LastOrDefault()?.GetSingleElementValue();
         return string.IsNullOrEmpty(name) ? null : new(name);
     }
 }

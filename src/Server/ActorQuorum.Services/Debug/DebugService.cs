@@ -1,3 +1,4 @@
+using System.Text.Json;
 using ActorQuorum.Node;
 using ActorQuorum.Replicas;
 using ActorQuorum.Server.Debug.Wire;
@@ -32,7 +33,7 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
                 ClusterId = status.ClusterId, MemberId = status.Self.Id.Value, Revision = status.Revision, RaftTerm = (ulong)status.Term,
             },
             Name = status.Self.Name,
-            Role = GetName(status.Role),
+            Role = JsonNamingPolicy.KebabCaseLower.ConvertName(status.Role.ToString()),
             Term = status.Term,
             Vote = report.Vote.Value,
             VoteName = GetName(report.Vote, status),
@@ -72,14 +73,6 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
         Proven = follower.CanVote,
         UnderWay = follower.InFlight,
         SinceHeardMs = (long)follower.SinceHeard.TotalMilliseconds,
-    };
-
-    private static string GetName(Role role) => role switch
-    {
-        Role.Leader => "leader",
-        Role.Candidate => "candidate",
-        Role.PreCandidate => "pre-candidate",
-        _ => "follower",
     };
 
     private static string GetName(MemberId id, NodeStatus status) =>
