@@ -73,6 +73,7 @@ public sealed class EtcdFlagTests : IDisposable
     [Theory]
     [InlineData(true, "--listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://10.0.0.1:2379")]
     [InlineData(false, "--listen-client-urls https://0.0.0.0:2379 --advertise-client-urls https://a:2379 --cert-file c --key-file k")]
+    [InlineData(false, "--listen-client-urls http://LOCALHOST:2379 --advertise-client-urls http://LOCALHOST:2379")]
     [InlineData(false, "")]
     public void Only_an_http_URL_on_the_network_opens_the_client_port(bool isInsecure, string flags) =>
         Load(flags).Server.IsInsecure.ShouldBe(isInsecure);
