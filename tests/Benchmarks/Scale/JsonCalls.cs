@@ -17,6 +17,9 @@ internal sealed class JsonCalls(string address) : CallInvoker, IDisposable
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new($"http://{address}") };
 
+    /// <summary>The token of a login, which is sent with every call.</summary>
+    public string? Token { get; init; }
+
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
@@ -64,6 +67,7 @@ internal sealed class JsonCalls(string address) : CallInvoker, IDisposable
         {
             Content = new StringContent(s_formatter.Format((IMessage)message), Encoding.UTF8, "application/json"),
         };
+        if (Token is not null) request.Headers.TryAddWithoutValidation("Authorization", Token);
         var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
         if (response.IsSuccessStatusCode) return response;
         using (response) throw new HttpRequestException(await response.Content.ReadAsStringAsync(cancellationToken));

@@ -20,7 +20,7 @@ internal sealed class ScaleBenchmark(string[] options)
     private static readonly ScaleCase[] s_cases =
     [
         .. KeyCases.All, .. WatchCases.All, .. LeaseCases.All, .. LockCases.All, .. UserCases.All, .. NeighborCases.All, .. CopyCases.All,
-        .. ProcessorCases.All, .. JournalCases.All, .. CommandCases.All, .. PageCases.All,
+        .. ProcessorCases.All, .. JournalCases.All, .. CommandCases.All, .. PageCases.All, .. JournalPageCases.All, .. ElectionCases.All,
     ];
 
     /// <summary>etcd cannot be embedded in .NET, so an embedded node's row reuses the results of the client on etcd.</summary>

@@ -1,3 +1,5 @@
+using ActorQuorum.Benchmarks.Harness;
+using ActorQuorum.Cli.Client;
 using static ActorQuorum.Benchmarks.Scale.Trial;
 
 namespace ActorQuorum.Benchmarks.Scale.Cases;
@@ -18,14 +20,41 @@ internal static class CommandCases
         WithKeys("aq-get-table", trial => ["get", trial.Prefix, "--prefix", "-w", "table"]),
         WithKeys("aq-del", trial => ["del", trial.Prefix, "--prefix", "--prev-kv"]),
         WithKeys("aq-snapshot-save", trial => ["snapshot", "save", GetPath(trial, "backup")]),
-        new("aq-snapshot-restore", Keys, Via.Aq, async trial =>
+        WithBackup("aq-snapshot-status", (_, backup) => ["snapshot", "status", backup]),
+        WithBackup("aq-snapshot-export", (trial, backup) => ["snapshot", "export", "--etcd", backup, GetPath(trial, "db")]),
+        WithBackup("aq-snapshot-restore", (trial, backup) =>
+        [
+            "snapshot", "restore", backup, "--drill", "--data-dir", GetPath(trial, "restored"),
+            "--name", "n1", "--initial-cluster", "n1=http://127.0.0.1:24999",
+        ]),
+        new("aq-solo", Keys, Via.Aq, async trial =>
         {
-            await trial.FillAsync();
-            await trial.RunAqAsync("snapshot", "save", GetPath(trial, "backup"));
-            await trial.MeasureAsync(trial.Size, () => trial.RunOfflineAqAsync(
-                "snapshot", "restore", GetPath(trial, "backup"), "--drill", "--data-dir", GetPath(trial, "restored"),
-                "--name", "n1", "--initial-cluster", "n1=http://127.0.0.1:24999"));
+            var config = WriteConfig(trial);
+            await trial.RunOfflineAqAsync("snapshot", "restore", await FillAndBackUpAsync(trial), "--drill", "-c", config);
+            await trial.MeasureAsync(trial.Size, () => trial.RunOfflineAqAsync("solo", "--yes", "-c", config));
         }) { RunsOnEtcd = false },
+
+        // The server's columns are those of the mirror's source.
+        new("aq-mirror", 500, Via.Aq, async trial =>
+        {
+            var target = trial.Own(new SecondCluster(trial.Target.Aq));
+            await Task.WhenAll(target.StartEmptyAsync(), trial.FillAsync());
+            await trial.MeasureAsync(trial.Size, () => trial.RunOfflineAqAsync(
+                "mirror", "--from", trial.Target.Address, "--to", target.Endpoints[0], "--state", GetPath(trial, "state"), "--finish"));
+        }),
+        new("aq-txn", 12, Via.Aq, async trial =>
+        {
+            var (keys, file) = (trial.CreateKeys(trial.Size), GetPath(trial, "txn"));
+            File.WriteAllLines(file, [.. keys.Select(key => $"version(\"{key}\") = \"0\""), "", .. keys.Select(key => $"put {key} {key}")]);
+            await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync("txn", file));
+            Check(await trial.Store.CountAsync(trial.AllKeys), trial.Size);
+        }),
+        new("aq-compact", Keys, Via.Aq, async trial =>
+        {
+            var keys = await trial.FillAsync(await trial.FillAsync(), trial.CreateValue);
+            var revision = await trial.Store.PutAsync(keys[0], "");
+            await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync("compact", $"{revision}"));
+        }),
         new("aq-watch", Keys, Via.Aq, async trial =>
         {
             var from = await trial.Store.PutAsync("revision", "") + 1;
@@ -50,6 +79,8 @@ internal static class CommandCases
             await LeaseCases.GrantAsync(trial);
             await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync("lease", "list"));
         }),
+        WithLeasedKeys("aq-lease-show", id => ["lease", "show", id, "--keys"]),
+        WithLeasedKeys("aq-lease-revoke", id => ["lease", "revoke", id]),
 
         // An item is the whole command, which should not depend on the store.
         new("aq-status", 500, Via.Aq, async trial =>
@@ -58,6 +89,7 @@ internal static class CommandCases
             await trial.RepeatAsync(() => trial.RunAqAsync("status"), itemsEach: 1);
         }),
         WithEvents("aq-journal-list", eventsPerId: 1, _ => ["journal", "list"]),
+        WithEvents("aq-journal-list-table", eventsPerId: 10, _ => ["journal", "list", "-o", "table"]),
         WithEvents("aq-journal-sizes", eventsPerId: 10, _ => ["journal", "sizes"]),
         WithEvents("aq-journal-show", eventsPerId: 10, trial => ["journal", "show", "--tag", trial.Name, "--last", $"{trial.Size}"]),
         WithEvents("aq-journal-export", eventsPerId: 10, trial => ["journal", "export", GetPath(trial, "jsonl")]),
@@ -69,6 +101,28 @@ internal static class CommandCases
             Check(File.ReadLines(file).Count(line => line.Contains("payload_base64", StringComparison.Ordinal)), trial.Size);
             await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync("journal", "import", file, "--key-prefix", trial.Name));
         }),
+        JournalCases.Create("aq-journal-erase", 300, Via.Aq, async trial =>
+        {
+            var id = (await JournalCases.FillAsync(trial, ids: 1))[0];
+            await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync("journal", "erase", id, "--yes"));
+        }),
+        WithEvents("aq-journal-backup", eventsPerId: 10, trial => ["journal", "backup", GetPath(trial, "backups")]),
+        JournalCases.Create("aq-journal-restore", Events, Via.Aq, async trial =>
+        {
+            await JournalCases.FillAsync(trial, ids: trial.Size / 10);
+            var (folder, config) = (GetPath(trial, "backups"), WriteConfig(trial));
+            await trial.RunAqAsync("journal", "backup", folder);
+            await trial.MeasureAsync(trial.Size, () => trial.RunOfflineAqAsync("journal", "restore", folder, $"first={config}", "--copy"));
+        }),
+
+        // The size is the number of persistence IDs. The warm-up does nothing, because its second cluster would stay in the journal's map.
+        JournalCases.Create("aq-journal-grow", 300, Via.Aq, async trial =>
+        {
+            if (trial.IsWarmUp) return;
+            var second = trial.Own(new SecondCluster(trial.Target.Aq));
+            await Task.WhenAll(second.StartEmptyAsync(), JournalCases.FillAsync(trial, ids: trial.Size));
+            await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync("journal", "grow", "second", second.Endpoints[0]));
+        }),
     ];
 
     private static string GetPath(Trial trial, string extension) => trial.Target.Files.GetPath($"{trial.Name}.{extension}");
@@ -79,10 +133,68 @@ internal static class CommandCases
         await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync(getArguments(trial)));
     });
 
+    private static ScaleCase WithLeasedKeys(string name, Func<string, string[]> getArguments) => new(name, Keys, Via.Aq, async trial =>
+    {
+        var id = await trial.Store.Leases.GrantAsync(TimeSpan.FromHours(1));
+        await trial.FillAsync(id);
+        await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync(getArguments($"{id:x}")));
+    });
+
+    private static ScaleCase WithBackup(string name, Func<Trial, string, string[]> getArguments) => new(name, Keys, Via.Aq, async trial =>
+    {
+        var backup = await FillAndBackUpAsync(trial);
+        await trial.MeasureAsync(trial.Size, () => trial.RunOfflineAqAsync(getArguments(trial, backup)));
+    }) { RunsOnEtcd = false };
+
     private static ScaleCase WithEvents(string name, int eventsPerId, Func<Trial, string[]> getArguments) =>
         JournalCases.Create(name, Events, Via.Aq, async trial =>
         {
             await JournalCases.FillAsync(trial, ids: trial.Size / eventsPerId);
             await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync(getArguments(trial)));
         });
+
+    private static async Task<string> FillAndBackUpAsync(Trial trial)
+    {
+        await trial.FillAsync();
+        await trial.RunAqAsync("snapshot", "save", GetPath(trial, "backup"));
+        return GetPath(trial, "backup");
+    }
+
+    /// <summary>Writes the configuration of a node that is restored but never started, and returns its path.</summary>
+    private static string WriteConfig(Trial trial)
+    {
+        File.WriteAllText(GetPath(trial, "conf"), $$"""
+            actorquorum.node { name = n1, data-dir = "{{GetPath(trial, "restored")}}" }
+            actorquorum.cluster.id = restored
+            actorquorum.cluster.members.n1 { peer = "{{Loopback.FreeAddress()}}", client = "{{Loopback.FreeAddress()}}" }
+            """);
+        return GetPath(trial, "conf");
+    }
+
+    /// <summary>A single ActorQuorum node on free ports, for the commands that copy data to another cluster.</summary>
+    private sealed class SecondCluster(string aq) : ThreeProcesses
+    {
+        public override string Name => "second";
+
+        public override string[] Endpoints { get; } = [Loopback.FreeAddress()];
+
+        /// <summary>Waits for the node with a read instead of a put, because a mirror needs an empty target.</summary>
+        public Task StartEmptyAsync() => StartAsync(endpoint => endpoint.CallAsync(
+            (node, options) => node.KV.RangeAsync(new() { Key = Google.Protobuf.ByteString.CopyFromUtf8(Name) }, options),
+            TimeSpan.FromSeconds(1)));
+
+        protected override ChildProcess Launch(int index)
+        {
+            var (client, peer) = ($"http://{Endpoints[index]}", $"http://{Loopback.FreeAddress()}");
+            string[] command =
+            [
+                aq, "etcd", $"--name={Name}", $"--data-dir={Files.GetPath(Name)}", $"--initial-cluster={Name}={peer}",
+                $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
+                $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}",
+            ];
+
+            // The start counts toward the trial's time limit, and is much slower without tiered compilation.
+            return new(command, new() { Variables = { ["DOTNET_TieredCompilation"] = null } });
+        }
+    }
 }

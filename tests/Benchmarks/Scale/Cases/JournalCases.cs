@@ -1,6 +1,7 @@
 using ActorQuorum.AkkaHosting;
 using Akka.Actor;
 using Akka.Hosting;
+using Akka.Persistence;
 using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
@@ -56,6 +57,35 @@ internal static class JournalCases
         // An item is the erasure of a small persistence ID, among the events of others.
         WithSystem("journal-erase-among", Events, Via.Client, async (trial, system) => await trial.MeasureEachAsync(
             (await FillAsync(trial, ids: trial.Size / 10))[..10], id => new JournalAdmin(system).EraseAsync(id), callers: 1)),
+
+        // The size is the number of persistence IDs, each with a snapshot of 1 KiB.
+        WithSystem("journal-snapshot-save", 500, Via.DotNet, (trial, system) =>
+            trial.MeasureEachAsync(trial.CreateKeys(trial.Size), id => SaveSnapshotAsync(trial, system, id))),
+        WithSystem("journal-snapshot-load", 500, Via.DotNet, async (trial, system) =>
+        {
+            var ids = trial.CreateKeys(trial.Size);
+            await trial.ForEachAsync(ids, id => SaveSnapshotAsync(trial, system, id));
+            await trial.SampleAsync(ids, id => LoadSnapshotAsync(trial, system, id));
+        }),
+
+        // The size is that of one snapshot in KiB, which is stored in chunks.
+        WithSystem("journal-snapshot-save-big", 1000, Via.DotNet, (trial, system) =>
+            trial.MeasureAsync(trial.Size, () => SaveSnapshotAsync(trial, system, trial.Name, kibibytes: trial.Size))),
+        WithSystem("journal-snapshot-load-big", 1000, Via.DotNet, async (trial, system) =>
+        {
+            await SaveSnapshotAsync(trial, system, trial.Name, kibibytes: trial.Size);
+            await trial.RepeatAsync(() => LoadSnapshotAsync(trial, system, trial.Name, kibibytes: trial.Size));
+        }),
+
+        // The size is the number of snapshots that one persistence ID accumulates. An item is a save, and a load of the newest snapshot.
+        WithSystem("journal-snapshot-history", 50, Via.DotNet, (trial, system) => trial.MeasureAsync(trial.Size, async () =>
+        {
+            for (var sequenceNr = 1; sequenceNr <= trial.Size; sequenceNr++)
+            {
+                await SaveSnapshotAsync(trial, system, trial.Prefix, sequenceNr);
+                await LoadSnapshotAsync(trial, system, trial.Prefix);
+            }
+        })),
         Create("projection-catch-up", 1000, Via.DotNet, async trial =>
         {
             await FillAsync(trial, Ids);
@@ -92,6 +122,15 @@ internal static class JournalCases
             await trial.MeasureAsync(4 * events, () => PersistAsync(trial, system, actors: 4, events));
             await host.StopAsync();
         }),
+
+        // The size is the number of registered projections.
+        Create("aq-journal-projections", 10, Via.Aq, async trial =>
+        {
+            var host = await StartProjectionsAsync(trial);
+            await trial.WaitUntilAsync(async () => await trial.RunAqAsync("journal", "projections") > trial.Size);
+            await host.StopAsync();
+            await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync("journal", "projections"));
+        }),
     ];
 
     /// <summary>Stores <see cref="Trial.Size"/> events whose tag is the trial's name, and returns their persistence IDs.</summary>
@@ -127,6 +166,20 @@ internal static class JournalCases
 
     private static Task PersistAsync(Trial trial, ActorSystem system, int actors, int eventsEach) =>
         Task.WhenAll(trial.CreateKeys(actors).Select(id => JournalBenchmark.PersistAsync(system, id, eventsEach)));
+
+    private static Task<SaveSnapshotSuccess> SaveSnapshotAsync(
+        Trial trial, ActorSystem system, string id, long sequenceNr = 1, int kibibytes = 1) => GetSnapshotStore(system)
+        .Ask<SaveSnapshotSuccess>(new SaveSnapshot(new(id, sequenceNr, DateTime.UtcNow), new byte[kibibytes << 10]), trial.Ended);
+
+    private static async Task LoadSnapshotAsync(Trial trial, ActorSystem system, string id, int kibibytes = 1)
+    {
+        var request = new LoadSnapshot(id, SnapshotSelectionCriteria.Latest, long.MaxValue);
+        var loaded = await GetSnapshotStore(system).Ask<LoadSnapshotResult>(request, trial.Ended);
+        Check(((byte[])loaded.Snapshot.Snapshot).Length, kibibytes << 10);
+    }
+
+    private static IActorRef GetSnapshotStore(ActorSystem system) =>
+        Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor("");
 
     private static QuorumReadJournal GetQueries(ActorSystem system) =>
         system.ReadJournalFor<QuorumReadJournal>(QuorumReadJournal.Identifier);

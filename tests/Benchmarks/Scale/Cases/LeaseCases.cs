@@ -29,6 +29,12 @@ internal static class LeaseCases
                 Check(await renewed, ids.Length);
             });
         }),
+        new("lease-keep-alive", Leases, Via.Json, async trial => await trial.SampleAsync(await GrantAsync(trial), async id =>
+        {
+            using var call = trial.Leases.LeaseKeepAlive();
+            await call.RequestStream.WriteAsync(new() { ID = id });
+            Check(await call.ResponseStream.ReadAllAsync().CountAsync(response => response.TTL > 0), 1);
+        })),
         new("lease-hold", Leases, Via.DotNet, trial => trial.MeasureAsync(trial.Size, async () =>
         {
             var held = new HeldLease?[trial.Size];

@@ -1,8 +1,6 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.JournalFormats;
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Dashboard.Wire;
-using Google.Protobuf;
 using Grpc.Core;
 using static ActorQuorum.Server.Dashboard.Wire.Locks;
 
@@ -10,7 +8,7 @@ namespace ActorQuorum.Benchmarks.Scale.Cases;
 
 /// <summary>
 /// The requests that the scripts of the web page send. An item is one refresh of a view, which shows only a part of the store. The size is
-/// the number of keys, leases, waiters or events in the store.
+/// the number of keys, leases or waiters in the store.
 /// </summary>
 internal static class PageCases
 {
@@ -51,19 +49,6 @@ internal static class PageCases
             await trial.WaitUntilAsync(async () => await trial.Store.CountAsync(trial.AllKeys) == trial.Size);
             await trial.RepeatAsync(async () => await new LocksClient(trial.Calls).ListAsync(new()));
         }) { RunsOnEtcd = false },
-
-        // journal/reads.js
-        JournalCases.Create("page-journal-ids", 2000, Via.Page, async trial =>
-        {
-            await JournalCases.FillAsync(trial, ids: trial.Size);
-            var ids = PersistenceKeys.WithPrefix(new PersistenceKeys(PersistenceKeys.DefaultPrefix).Ids);
-            var request = new RangeRequest
-            {
-                Key = ByteString.CopyFrom(ids.Start.Span), RangeEnd = ByteString.CopyFrom(ids.RangeEnd.Span),
-                Limit = PageSize, Serializable = true, Revision = -1,
-            };
-            await MeasureRefreshesAsync(trial, async () => await trial.KV.RangeAsync(request));
-        }),
     ];
 
     private static Task MeasureRefreshesAsync(Trial trial, Func<Task> refresh) => trial.RepeatAsync(refresh, itemsEach: 1);

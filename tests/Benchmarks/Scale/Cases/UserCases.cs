@@ -1,8 +1,7 @@
-using ActorQuorum.Cli.Client;
-using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
 using ActorQuorum.Stores;
+using Grpc.Core;
 using AuthClient = ActorQuorum.Server.Etcd.Wire.Auth.AuthClient;
 
 namespace ActorQuorum.Benchmarks.Scale.Cases;
@@ -35,10 +34,10 @@ internal static class UserCases
         AsRoot("beside-users", Count, async (trial, auth) =>
         {
             await AddUsersAsync(trial, auth);
-            await NeighborCases.MeasurePutsAndGetsAsync(trial, LogIn(trial, trial.Name).KV, await AddPermissionsAsync(trial, auth, 1));
+            await MeasurePutsAndGetsAsync(trial, await AddPermissionsAsync(trial, auth, 1));
         }),
         AsRoot("beside-permissions", Count, async (trial, auth) =>
-            await NeighborCases.MeasurePutsAndGetsAsync(trial, LogIn(trial, trial.Name).KV, await AddPermissionsAsync(trial, auth))),
+            await MeasurePutsAndGetsAsync(trial, await AddPermissionsAsync(trial, auth))),
         AsRoot("beside-roles", Count, async (trial, auth) =>
         {
             var keys = trial.CreateKeys(trial.Size);
@@ -47,7 +46,7 @@ internal static class UserCases
                 await PermitAsync(auth, role.First, role.Second);
                 await auth.UserGrantRoleAsync(new() { User = trial.Name, Role = role.First });
             });
-            await NeighborCases.MeasurePutsAndGetsAsync(trial, LogIn(trial, trial.Name).KV, keys);
+            await MeasurePutsAndGetsAsync(trial, keys);
         }),
 
         // The size is the number of replicas that log in at once, with a password that the node has already verified.
@@ -62,10 +61,13 @@ internal static class UserCases
             await stop.CancelAsync();
             await replicas;
         }),
+        WithCommand("aq-user-list", AddUsersAsync, _ => ["user", "list"]),
+        WithCommand("aq-role-list", AddRolesAsync, _ => ["role", "list"]),
+        WithCommand("aq-role-show", (trial, auth) => AddPermissionsAsync(trial, auth), trial => ["role", "show", trial.Name]),
     ];
 
     /// <summary>Creates a case that runs with authentication, and with a user and a role that have the trial's name.</summary>
-    private static ScaleCase AsRoot(string name, int size, Func<Trial, AuthClient, Task> run) => new(name, size, Via.Grpc, async trial =>
+    private static ScaleCase AsRoot(string name, int size, Func<Trial, AuthClient, Task> run) => new(name, size, Via.Wire, async trial =>
     {
         var anonymous = new AuthClient(trial.Calls);
         foreach (var user in (string[])[Root, trial.Name])
@@ -76,7 +78,7 @@ internal static class UserCases
         }
 
         await anonymous.AuthEnableAsync(new());
-        var root = LogIn(trial, Root).Auth;
+        var root = new AuthClient(await ConnectAsync(trial, Root));
         await root.UserGetAsync(new() { Name = Root });
         await run(trial, root);
 
@@ -86,7 +88,22 @@ internal static class UserCases
         await anonymous.RoleDeleteAsync(new() { Role = Root });
     });
 
-    private static Endpoint LogIn(Trial trial, string user) => trial.Connect(new(user, Password, TimeProvider.System));
+    /// <summary>Creates a case that measures a command. Authentication stays disabled, because a login would dominate the cost.</summary>
+    private static ScaleCase WithCommand(string name, Func<Trial, AuthClient, Task> prepare, Func<Trial, string[]> getArguments) =>
+        new(name, Count, Via.Aq, async trial =>
+        {
+            var auth = new AuthClient(trial.Calls);
+            await auth.RoleAddAsync(new() { Name = trial.Name });
+            await prepare(trial, auth);
+            await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync(getArguments(trial)));
+        });
+
+    private static async Task<CallInvoker> ConnectAsync(Trial trial, string user) => trial.Via == Via.Json
+        ? trial.Own(new JsonCalls(trial.Target.Address) { Token = (await LogInAsync(trial, user, Password)).Token })
+        : trial.Connect(new(user, Password, TimeProvider.System)).Calls;
+
+    private static async Task MeasurePutsAndGetsAsync(Trial trial, string[] keys) =>
+        await NeighborCases.MeasurePutsAndGetsAsync(trial, new(await ConnectAsync(trial, trial.Name)), keys);
 
     private static Task<AuthenticateResponse> LogInAsync(Trial trial, string user, string password, CancellationToken stop = default) =>
         new AuthClient(trial.Calls).AuthenticateAsync(new() { Name = user, Password = password }, cancellationToken: stop).ResponseAsync;
