@@ -26,6 +26,7 @@ internal sealed class JournalClusterClient
     public JournalClusterClient(JournalRouter router, JournalCluster entry, bool hasMap)
     {
         _router = router;
+        OnNoResponse = router.ScheduleMapRefresh;
         MapEntry = entry;
         HasMap = hasMap;
         Replacement = new(router, this);
@@ -35,6 +36,9 @@ internal sealed class JournalClusterClient
     }
 
     public PersistenceKeys Keys => _router.Keys;
+
+    /// <summary>Called when the cluster does not respond.</summary>
+    public Action OnNoResponse { get; init; }
 
     public JournalCluster MapEntry { get; }
 

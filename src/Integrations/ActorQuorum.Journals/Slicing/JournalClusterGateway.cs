@@ -70,7 +70,7 @@ internal sealed class JournalClusterGateway(JournalRouter router, JournalCluster
         {
             var named = e.Wrap(AddName(e.Message));
             _breaker?.OnFailed(named);
-            if (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown) router.ScheduleMapRefresh();
+            if (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown) cluster.OnNoResponse();
             throw named;
         }
 

@@ -68,7 +68,7 @@ public sealed class OutageCircuitBreakerTests : VirtualTimeTests
     private JournalClusterClient Connect(bool hasClusters)
     {
         var links = new ClusterConnections(new Dictionary<string, QuorumStore> { ["first"] = new(new StubGateway(RespondAsync)) });
-        return new(new(links, new("j")), new(1, "first", ""), hasClusters, _ => Task.CompletedTask, () => _endpointLookups++);
+        return new(new(links, new("j")), new(1, "first", ""), hasClusters) { OnNoResponse = () => _endpointLookups++ };
     }
 
     private async Task<CommandResult> RespondAsync()
