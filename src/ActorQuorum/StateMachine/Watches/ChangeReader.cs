@@ -16,7 +16,10 @@ namespace ActorQuorum.StateMachine.Watches;
 internal struct ChangeReader : IDisposable
 {
     /// <summary>After this many consecutive changes of other keys, a search by key is attempted.</summary>
-    private const int MinUnwanted = 256;
+    private const int MinUnwantedInMemory = 16;
+
+    /// <summary>A search in the older layers costs more, because it reads a block of each SSTable run.</summary>
+    private const int MinUnwantedInFiles = 256;
 
     private readonly WatchSource _source;
     private readonly WatchOptions _options;
@@ -49,8 +52,8 @@ internal struct ChangeReader : IDisposable
         _source = source;
         _options = options;
         _published = published;
-        _maxUnwanted = MinUnwanted;
         ReadsFiles = revision <= source.History.Start;
+        _maxUnwanted = ReadsFiles ? MinUnwantedInFiles : MinUnwantedInMemory;
         Open(revision);
         Latest = ReadsFiles ? source.History.Start : _historyReader.Latest;
     }

@@ -93,9 +93,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
             // cause itself.
             entry.Batch.SetResult(null);
         }
-#pragma warning disable CA1031 // The watches get the exception.
         catch (Exception failure)
-#pragma warning restore CA1031
         {
             entry.Batch.SetException(failure);
         }

@@ -70,7 +70,7 @@ internal sealed class IdleWatchCost(Random random)
             store.Load(Enumerable.Repeat(StringCommands.Put("busy", ""), random.Next(1500, 2000)).Append(StringCommands.Put("quiet", "")));
         if (hasFiles) fixture.Flush();
         fixture.Publish();
-        CountChanges(ForKey("quiet"), from).ShouldBeInRange(2, 600);
+        CountChanges(ForKey("quiet"), from).ShouldBeInRange(2, hasFiles ? 600 : 60);
         CountChanges(ForKey("formerly busy"), from).ShouldBeLessThan(1100);
         var wide = new WatchOptions(StoreRange.StartingWith("wide").Interval);
         Drive.CountSteps(() => CountChanges(wide, store.Revision - random.Next(300, 500))).ShouldBeLessThan(250);
