@@ -23,7 +23,7 @@ internal static class JournalPageCases
     [
         View("page-journal-ids", Events, size => size, (trial, _) => ReadIdsAsync(trial)),
         View("page-journal-of-id", 300, _ => 1, (trial, id) => ReadOfIdAsync(trial, KeyName.Of(id))),
-        View("page-journal-of-tag", Events, _ => 100, (trial, _) => ReadOfIndexAsync(trial, s_keys.TagIndex(trial.Name))),
+        View("page-journal-of-tag", Events, _ => 100, (trial, _) => ReadOfIndexAsync(trial, s_keys.Index(KeyName.Of(trial.Name)))),
         View("page-journal-all", Events, _ => 100, (trial, _) => ReadOfIndexAsync(trial, s_keys.AllIndex)),
 
         // An item is an event here, because "Measure the size" reads all events.
