@@ -85,6 +85,10 @@ internal sealed class JournalClusterClient
     public async Task<RangeResponse> ReadAssignmentAsync(CancellationToken cancellationToken, QuorumStore? store = null) =>
         (await (store ?? UnqueuedStore).RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext()).Response;
 
+    /// <summary>Also returns the revision of the read, after which a watch can continue.</summary>
+    public async Task<(RangeResponse Found, long Revision)> ReadAssignmentAndRevisionAsync(CancellationToken cancellationToken) =>
+        await UnqueuedStore.RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext();
+
     /// <summary>Returns the assignment in a response, or null if the cluster has none.</summary>
     public SliceAssignment? FindAssignment(RangeResponse found) => found.Kvs.FirstOrDefault(entry => entry.Key == Keys.Share) is { } stored
         ? SliceAssignment.Decode(stored.Key.Span, stored.Value.Span)

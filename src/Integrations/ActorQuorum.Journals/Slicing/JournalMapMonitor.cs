@@ -1,4 +1,3 @@
-using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Slicing;
@@ -68,7 +67,7 @@ internal sealed class JournalMapMonitor(JournalRouter router)
     /// </summary>
     private async Task WaitForChangeAsync(JournalClusterClient cluster, CancellationToken ended)
     {
-        var (found, revision) = await cluster.UnqueuedStore.RangeAsync(new RangeRequest { Key = cluster.Keys.Share }, ended).AnyContext();
+        var (found, revision) = await cluster.ReadAssignmentAndRevisionAsync(ended).AnyContext();
         await router.VerifyAsync(cluster, found, ended).AnyContext();
 
         // An empty range end selects the single key.
