@@ -41,6 +41,7 @@ internal sealed class ElectionActor(
     private readonly IPeers _peers = replica.Peers;
     private readonly RevisionCheck _revisions = replica.Revisions;
     private readonly NodeMetrics _metrics = replica.Metrics;
+    private readonly FirstCatchUp _catchUp = replica.CatchUp;
     private readonly RaftMessageLogger _messageLogger = new(replica.ElectionLogger, replica.View.Name, replica.View.NameOf);
     private readonly VoteEligibilityLogger _voteStatusLogger = new(replica.ElectionLogger, replica.View.Name, replica.View.NameOf);
     private readonly RoleChangeLogger _roleLogger = new(replica.ElectionLogger, replica.View.Name, replica.View.NameOf);
@@ -186,7 +187,7 @@ internal sealed class ElectionActor(
     {
         if (input.Message is AppendEntries append)
         {
-            if (append.Term >= core.Term) _view.CatchUp.OnAppendEntries(append.CommitIndex);
+            if (append.Term >= core.Term) _catchUp.OnAppendEntries(append.CommitIndex);
             if (!_diskSpaceGuard.Accepts(append, core.Log.LastIndex, Host.Now)) return;
         }
 

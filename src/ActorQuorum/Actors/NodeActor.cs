@@ -91,10 +91,11 @@ internal sealed class NodeActor : TurnActor
                 context, replica.Options.Election, replica.Health, replica.ServiceStatus, replica.Peers, replica.RemovalMarker,
                 replica.Problems),
             new ClockAndVersionMonitor(context, replica.Health, replica.Problems),
-            new MachineProblems(context, replica.Disk, replica.Descriptors, replica.Problems, replica.Metrics),
+            new MachineProblems(context, replica.Disk, replica.Descriptors, replica.Problems),
             new CorruptionProblem(context, replica.Problems),
             new MemberStatusPoller(
-                context, replica.Health, replica.Disk, replica.Peers, replica.Revisions, replica.Problems, replica.Metrics),
+                context, replica.Health, replica.Disk, replica.Peers, replica.Revisions, replica.Problems, replica.Metrics,
+                replica.RecentFlushes),
             new DeduplicationExpiry(context, replica.Options.Limits),
             new FileDescriptorMonitor(context, replica.Problems, replica.Descriptors),
             memory,

@@ -34,7 +34,7 @@ public sealed partial class QuorumNode : IServedNode
 
     bool IServedNode.IsReplayingAuth => _instance.IsReplayingAuth;
 
-    bool IServedNode.HasCaughtUp => View.CatchUp.IsComplete;
+    bool IServedNode.HasCaughtUp => View.HasCaughtUp;
 
     string? IServedNode.Starting => View.Starting;
 
@@ -53,7 +53,7 @@ public sealed partial class QuorumNode : IServedNode
     long IServedNode.GetCapacityBytes() => Replica.CapacityBytes;
 
     Examination IServedNode.Examine() => NodeDiagnostics.Collect(
-        View, Replica.Peers, _services.Metrics, () => _services.Files.GetFreeBytes(_services.Options.DataDirectory),
+        View, Replica.Peers, () => _services.Files.GetFreeBytes(_services.Options.DataDirectory),
         _backups?.Age, _certificates.Expirations);
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);

@@ -20,7 +20,7 @@ internal sealed class RemoteAccessMonitor
     public void Update(ReplicaView replica, ProblemRegistry problems)
     {
         // A node that has not caught up cannot know whether the cluster has enabled authentication.
-        if (_problem is not { } problem || !replica.CatchUp.IsComplete) return;
+        if (_problem is not { } problem || !replica.HasCaughtUp) return;
         if (replica.State.View.Auth.IsEnabled) problems.Clear(problem.Kind);
         else problems.Set(problem);
     }

@@ -8,6 +8,7 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting;
 using ActorQuorum.StateMachine;
 using Microsoft.Extensions.Logging;
@@ -110,6 +111,10 @@ internal sealed class Replica(
 
     public NodeMetrics Metrics { get; init; } = new();
 
+    public RecentDurations RecentFlushes => field ??= new(Metrics.FsyncSeconds);
+
+    public FirstCatchUp CatchUp { get; } = new(storage.RecoveredIndex);
+
     public ILogger Logger { get; } = getLogger("ActorQuorum.Node");
 
     public ILogger StorageLogger { get; } = getLogger("ActorQuorum.Storage");
@@ -170,7 +175,8 @@ internal sealed class Replica(
     private ReplicaView CreateView()
     {
         ReplicaView view = new(
-            identity.Self, storage, ElectionStatus, StorageStatus, MaintenanceStatus, ServiceStatus, LifecycleStatus, Revisions, Problems)
+            identity.Self, storage, ElectionStatus, StorageStatus, MaintenanceStatus, ServiceStatus, LifecycleStatus, Revisions, Problems,
+            CatchUp, RecentFlushes)
         {
             Seed = Seed, Values = store.Values, IsInMemory = options.Storage == StorageKind.Memory,
         };
@@ -178,7 +184,7 @@ internal sealed class Replica(
         StorageStatus.StatePublished += UpdateCatchUp;
         return view;
 
-        void UpdateCatchUp() => view.CatchUp.Update(view.Core, view.State);
+        void UpdateCatchUp() => CatchUp.Update(view.Core, view.State);
     }
 
     private DiskUse MeasureDiskUse(long logBytes)

@@ -20,7 +20,7 @@ namespace ActorQuorum.Replicas;
 internal sealed class ReplicaView(
     MemberInfo self, LiveStorage files, WritableElectionStatus election, WritableStorageStatus storage,
     WritableMaintenanceStatus maintenance, WritableServiceStatus service, WritableLifecycleStatus lifecycle,
-    RevisionCheck revisions, ProblemRegistry problems)
+    RevisionCheck revisions, ProblemRegistry problems, FirstCatchUp catchUp, RecentDurations recentFlushes)
 {
     private readonly bool _hasWildcard = HostAndPort.IsWildcard(self.PeerAddress) || HostAndPort.IsWildcard(self.ClientAddress);
 
@@ -65,10 +65,11 @@ internal sealed class ReplicaView(
     /// <summary>Null if the node has no disk.</summary>
     public ValueStore? Values { get; init; }
 
-    public FirstCatchUp CatchUp { get; } = new(files.RecoveredIndex);
+    /// <summary>Whether the node has caught up with a leader since its start (<see cref="FirstCatchUp"/>).</summary>
+    public bool HasCaughtUp => catchUp.IsComplete;
 
-    /// <summary>A histogram of the recent flushes of the log.</summary>
-    public RecentDurations RecentFlushes { get; } = new();
+    /// <summary>The bucket counts of the log's recent flushes.</summary>
+    public IReadOnlyList<long> RecentFlushes => recentFlushes.Counts;
 
     public CoreStatus Core => election.Core;
 

@@ -273,7 +273,7 @@ internal sealed class RequestRouter(
     {
         if (request is { Kind: RequestKind.Query, Consistency: Consistency.Serializable })
         {
-            if (replica.CatchUp.IsComplete || !ReadsKeys(request)) _responder.Await(0, request);
+            if (replica.HasCaughtUp || !ReadsKeys(request)) _responder.Await(0, request);
             else pending.Defer(request);
         }
         else if (Admit(request) is { } hold)

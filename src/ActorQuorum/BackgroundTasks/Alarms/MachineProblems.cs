@@ -9,8 +9,8 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// flushes, little free disk space, or a low file descriptor limit.
 /// </summary>
 internal sealed class MachineProblems(
-    BackgroundTaskContext context, DiskSpaceAccount? diskSpace, FileDescriptorBudget descriptors, ProblemRegistry problems,
-    NodeMetrics metrics) : IBackgroundTask
+    BackgroundTaskContext context, DiskSpaceAccount? diskSpace, FileDescriptorBudget descriptors, ProblemRegistry problems)
+    : IBackgroundTask
 {
     private const double MaxFlushP99Ms = 250;
     private const double MaxFlushMedianMs = 50;
@@ -44,7 +44,7 @@ internal sealed class MachineProblems(
     public void Tick()
     {
         if (!_checkThrottle.Allows(context.Now)) return;
-        var flushes = context.Replica.RecentFlushes.GetCounts(metrics.FsyncSeconds);
+        var flushes = context.Replica.RecentFlushes;
         var medianMs = 1000 * (DurationBuckets.Quantile(flushes, 0.5) ?? 0);
         var p99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0);
         problems.SetOrClear(ProblemKind.SlowFlushes, CheckFlushes(context.Name, flushes.Sum(), medianMs, p99Ms));

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
@@ -24,7 +25,7 @@ internal sealed record MeasureSpace;
 /// </summary>
 internal sealed class MemberStatusPoller(
     BackgroundTaskContext context, MemberHealthView health, DiskSpaceAccount? diskSpace, IPeers peers,
-    RevisionCheck revisions, ProblemRegistry problems, NodeMetrics metrics) : IBackgroundTask
+    RevisionCheck revisions, ProblemRegistry problems, NodeMetrics metrics, RecentDurations recentFlushes) : IBackgroundTask
 {
     /// <summary>The maximum number of concurrent polls. Each open web page has at most one in progress.</summary>
     private const int MaxPolls = 16;
@@ -50,7 +51,7 @@ internal sealed class MemberStatusPoller(
         if (context.Now < _nextReportAt && problems.ChangeCount == _reportedChanges) return;
         _reportedChanges = problems.ChangeCount;
         _nextReportAt = context.Now + s_reportPeriod;
-        context.Replica.RecentFlushes.Advance(metrics.FsyncSeconds, context.Now);
+        recentFlushes.Advance(context.Now);
         _quotas.Update();
         ReportProblems();
         foreach (var (member, reportedAt) in _reportedAt)

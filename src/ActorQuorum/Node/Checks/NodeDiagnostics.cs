@@ -14,10 +14,10 @@ namespace ActorQuorum.Node.Checks;
 internal static class NodeDiagnostics
 {
     public static Examination Collect(
-        ReplicaView replica, IPeers peers, NodeMetrics metrics, Func<long> getFreeBytes, TimeSpan? backupAge,
+        ReplicaView replica, IPeers peers, Func<long> getFreeBytes, TimeSpan? backupAge,
         IEnumerable<CertificateExpiration> certificates)
     {
-        var flushes = replica.RecentFlushes.GetCounts(metrics.FsyncSeconds);
+        var flushes = replica.RecentFlushes;
         var result = new Examination
         {
             ClockMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),

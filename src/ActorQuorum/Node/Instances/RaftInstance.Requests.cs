@@ -55,7 +55,7 @@ internal sealed partial class RaftInstance
     /// </summary>
     public KeyValueView? TryRead()
     {
-        if (!Actors.View.CatchUp.IsComplete) return null;
+        if (!Actors.View.HasCaughtUp) return null;
         var watched = _store.Watches.Source.History.Revision;
         return GetServableState() is { } view && view.Revision >= watched ? view : null;
     }

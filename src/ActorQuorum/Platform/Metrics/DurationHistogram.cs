@@ -69,7 +69,7 @@ internal static class DurationBuckets
 /// <summary>
 /// A sliding window over a <see cref="DurationHistogram"/>: the counts of the last five to ten minutes. Any thread can read it.
 /// </summary>
-internal sealed class RecentDurations
+internal sealed class RecentDurations(DurationHistogram histogram)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMinutes(5);
 
@@ -77,14 +77,14 @@ internal sealed class RecentDurations
     private IReadOnlyList<long> _newer = [];
     private TimeSpan _nextAt;
 
+    /// <summary>The recent counts, or all counts if none are recent.</summary>
+    public IReadOnlyList<long> Counts => DurationBuckets.GetRecentOrAll(_older, histogram.Counts);
+
     /// <summary>Advances the window if a period has passed. Call it regularly.</summary>
-    public void Advance(DurationHistogram histogram, TimeSpan now)
+    public void Advance(TimeSpan now)
     {
         if (now < _nextAt) return;
         _older = _newer;
         (_newer, _nextAt) = (histogram.Counts, now + s_period);
     }
-
-    /// <summary>Returns the recent counts, or all counts if none are recent.</summary>
-    public IReadOnlyList<long> GetCounts(DurationHistogram histogram) => DurationBuckets.GetRecentOrAll(_older, histogram.Counts);
 }

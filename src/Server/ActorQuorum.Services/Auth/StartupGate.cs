@@ -93,7 +93,7 @@ internal sealed class StartupGate : IDisposable
         if (_hadLeader.Task.IsCompleted) return true;
 
         // The node may have had a leader, and lost it again, before this server was created.
-        if (!_node.Status.Leader.IsNone || _served?.View?.CatchUp.IsComplete == true) _hadLeader.TrySetResult();
+        if (!_node.Status.Leader.IsNone || _served?.View?.HasCaughtUp == true) _hadLeader.TrySetResult();
         return _hadLeader.Task.IsCompleted;
     }
 

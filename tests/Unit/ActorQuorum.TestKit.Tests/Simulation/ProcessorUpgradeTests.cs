@@ -59,7 +59,7 @@ public sealed class ProcessorUpgradeTests
         var put = Cluster.Put(upgraded, "key", "value");
         _fixture.Await(put);
 
-        (put.Result, upgraded.Actors!.View.CatchUp.IsComplete).ShouldBe((null, false));
+        (put.Result, upgraded.Actors!.View.HasCaughtUp).ShouldBe((null, false));
         _fixture.Warnings.ShouldContain(line => line.Contains($"below 11. Upgrade the leader {leader.Name}", StringComparison.Ordinal));
     }
 

@@ -35,7 +35,7 @@ internal sealed class SimulatedNodeAdapter(SimulatedCluster cluster, SimulatedNo
 
     public bool IsReplayingAuth => _auth.IsReplaying(View.State);
 
-    public bool HasCaughtUp => View.CatchUp.IsComplete;
+    public bool HasCaughtUp => View.HasCaughtUp;
 
     public string? Starting => View.Starting;
 

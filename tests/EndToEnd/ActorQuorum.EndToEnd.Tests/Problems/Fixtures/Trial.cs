@@ -102,7 +102,7 @@ internal sealed class Trial(ProblemRow row) : IAsyncDisposable
 
     private bool IsSettled(Machine machine) =>
         machine.Node.Status is { CanVote: true, FeatureLevel: FeatureLevel.Current } status && status.Leader == N1.Node.Status.Self.Id
-        && machine.Node.View.CatchUp.IsComplete;
+        && machine.Node.View.HasCaughtUp;
 
     private async Task<bool> IsReportedAsync(Machine machine) => await new ProblemViews(machine, row).FindAsync() is not null;
 }
