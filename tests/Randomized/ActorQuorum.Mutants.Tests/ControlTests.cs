@@ -26,7 +26,7 @@ public class ControlTests
 
     [Fact]
     public void Each_known_bug_still_fits_the_source() =>
-        MutantBuild.FindKnownBugs().Where(bug => !bug.Edits.IsEmpty).ShouldAllBe(bug => MutantBuild.Apply(bug).ToList().Count > 0);
+        Assert.All(MutantBuild.FindKnownBugs().Where(bug => !bug.Edits.IsEmpty), bug => MutantBuild.Apply(bug).ToList().ShouldNotBeEmpty());
 
     [Fact]
     public void An_edit_ignores_whitespace_between_tokens() =>

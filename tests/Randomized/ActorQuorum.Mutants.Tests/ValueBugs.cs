@@ -12,7 +12,7 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("values not flushed before their snapshot", ["PowerLoss", "InterruptedReclaim"],
-            new Edit(Snapshots + "SnapshotTaker.cs", "valueStore!.Writer.Flush();", "{ }")),
+            new Edit(Snapshots + "SnapshotTaker.cs", "replica.Values!.Writer.Flush();", "{ }")),
         Bug("value file deleted while a snapshot refers to it", ["Crash", "InterruptedReclaim"],
             new Edit("src/ActorQuorum/Actors/Values/ValueReclaimer.cs", "!disk.Snapshots.RefersTo(file.Number)", "true")),
         Bug("value file deleted under a snapshot that is being written", ["ClockDrift"],
@@ -34,7 +34,7 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit("src/ActorQuorum.Core/Raft/Log/LogCursor.cs", "if (log.TermAt(entry.Index) != entry.Term) break;", ""))
             with { Nodes = 5, Seconds = 20, Snapshots = false, OperationsPerSecond = 1000 },
         Bug("blocked node ignores the snapshot that it asked for", ["DamageValues"],
-            new Edit(Snapshots + "SnapshotReceiver.cs", "valueStore?.Blocking is not null", "false")),
+            new Edit(Snapshots + "SnapshotReceiver.cs", "replica.Values?.Blocking is not null", "false")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

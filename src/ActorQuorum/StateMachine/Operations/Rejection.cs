@@ -47,7 +47,7 @@ internal sealed record Rejection(int Code, string Error)
     /// <summary>A txn puts a key twice, or puts and deletes it.</summary>
     public static Rejection DuplicateKey { get; } = new(InvalidArgument, "etcdserver: duplicate key given in txn request");
 
-    public static Rejection MalformedMessage { get; } = new(Internal, EtcdErrors.Malformed);
+    public static Rejection MalformedMessage { get; } = new(GrpcCode.Internal, EtcdErrors.Malformed);
 
     public static Rejection ResponseTooLarge { get; } = new(
         ResourceExhausted,
