@@ -42,14 +42,15 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         using var waitEnded = new CancellationTokenSource();
         try
         {
-            Lease = (await _locks.GetSessionAsync().WaitAsync(_signals.Requested)).Lease;
+            Lease = (await RetryWhileBusyAsync(() => _locks.GetSessionAsync().WaitAsync(_signals.Requested), limit)).Lease;
 
             // Not awaited, because the node that is asked for the holder may hang.
             _ = ReportHolderAsync(keys, name, waitEnded.Token);
             var held = await WaitAsync(name, keys.ToStoredKey(name), limit);
             await waitEnded.CancelAsync();
             held.Lost.Register(OnKeyLost);
-            var (response, _) = await client.Store().RangeAsync(new RangeRequest { Key = held.Key }, _signals.Requested);
+            var (response, _) = await RetryWhileBusyAsync(
+                async () => await client.Store().RangeAsync(new RangeRequest { Key = held.Key }, _signals.Requested), limit);
             if (response.Kvs.Count == 0) OnKeyLost();
             return Lease.IsValid ? response : throw CreateLostException();
         }
@@ -78,6 +79,24 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
     }
 
     public CommandFailedException CreateLostException() => new($"lost {subject}: {Lease.Reason}");
+
+    /// <summary>Repeats a request that an overloaded node has rejected, for at most as long as the user is willing to wait.</summary>
+    internal async Task<T> RetryWhileBusyAsync<T>(Func<Task<T>> request, TimeSpan limit)
+    {
+        var startedAt = MonotonicTimestamp.Now;
+        for (var backoff = Backoff.Patient(); ; await backoff.DelayAsync(_signals.Requested))
+        {
+            try
+            {
+                return await request();
+            }
+            catch (QuorumException e)
+                when (e.Error == QuorumError.Overloaded && (limit == Timeout.InfiniteTimeSpan || startedAt.Elapsed < limit))
+            {
+                // The request has had no effect.
+            }
+        }
+    }
 
     /// <summary>Waits for the lock, and retries after temporary failures for as long as the lease is valid.</summary>
     private async Task<QuorumLock> WaitAsync(string name, ByteString storedName, TimeSpan limit)

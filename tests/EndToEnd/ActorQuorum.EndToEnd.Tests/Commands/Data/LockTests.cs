@@ -97,6 +97,21 @@ public sealed class LockTests(OneNode server) : IClassFixture<OneNode>
         (await acquisition.WaitAsync(TimeSpan.FromMinutes(2))).ShouldNotBeNull();
     }
 
+    [Theory]
+    [InlineData(QuorumError.Overloaded, Timeout.Infinite, 3)]
+    [InlineData(QuorumError.Overloaded, 0, 1)]
+    [InlineData(QuorumError.Refused, Timeout.Infinite, 1)]
+    public async Task Only_a_busy_cluster_is_asked_again_and_only_within_the_wait(QuorumError error, int waitMilliseconds, int expected)
+    {
+        await using var session = new LeaseSession(new([_cluster.Endpoints], TimeSpan.FromMinutes(1)), new(), "the lock busy");
+        var attempts = 0;
+
+        var failure = await Record.ExceptionAsync(() => session.RetryWhileBusyAsync(
+            () => ++attempts < 3 ? throw new QuorumException(error, "") : Task.FromResult(0), TimeSpan.FromMilliseconds(waitMilliseconds)));
+
+        (attempts, failure is null).ShouldBe((expected, expected == 3));
+    }
+
     [Fact]
     public async Task A_command_is_terminated_when_its_lock_is_lost()
     {
