@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Node;
 using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -74,6 +75,10 @@ internal sealed class WatchStream : IDisposable
 
     public Requester? Requester { get; init; }
 
+    /// <summary>Whether the node is a follower without watches, which learns of a commit only with the leader's next message.</summary>
+    private bool MayLackCommitNotice => _hub.Count == 0 && IServedNode.Of(_node)?.View is { } view
+        && view.Core.Role != Role.Leader && view.Core.LastIndex > view.State.AppliedIndex;
+
     /// <summary>
     /// Formats a cancel reason exactly as etcd does, because its Go client compares the whole text to decide whether to log in again.
     /// </summary>
@@ -89,6 +94,10 @@ internal sealed class WatchStream : IDisposable
         // revision StrictPing also asks for a "no leader" error if this node lags behind the cluster.
         var isBehind = request.CreateRequest is { StartRevision: ReadProbe.StrictPing } ping && ping.Key == ping.RangeEnd
             && !await ReadProbe.IsUpToDateAsync(_node, s_maxLag, _time, cancellationToken);
+
+        // Catch up first, so that a new watch neither begins before a completed write nor misses a granted permission.
+        if (request.CreateRequest is { StartRevision: >= 0 } && MayLackCommitNotice)
+            await ReadProbe.IsUpToDateAsync(_node, s_maxLag, _time, cancellationToken);
         _work.Writer.TryWrite(async () =>
         {
             _requestSlots.Release(slots);
