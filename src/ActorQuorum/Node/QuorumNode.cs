@@ -36,6 +36,9 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     private readonly NodeLoggerFactory _loggers;
     private readonly NodeOptions _options;
     private readonly PendingRequestLimiter _admission;
+
+    /// <summary>Keep-alives have limits of their own, so that an overload by other requests ends no lease.</summary>
+    private readonly PendingRequestLimiter _renewalAdmission;
     private readonly AutomaticBackups? _backups;
     private readonly CertificateMonitor _certificates;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -54,6 +57,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         _services = services with { Origin = this };
         _options = services.Options;
         _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
+        _renewalAdmission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
         _certificates = new(_options.Name, () => Problems, TimeProvider.System)
         {
             DataDirectory = _options.Storage == StorageKind.Disk ? _options.DataDirectory : null,
@@ -228,9 +232,8 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         ThrowIfTooLarge(payload);
         cancellationToken.ThrowIfCancellationRequested();
         MemoryBudget.RecordMessage(payload.Length);
-        return _admission.TryEnter(payload.Length, out var reason) is { } permit
-            ? permit
-            : throw CreateRejection(QuorumError.Overloaded, reason!);
+        var admission = Command.IsForRenewal(payload) ? _renewalAdmission : _admission;
+        return admission.TryEnter(payload.Length, out var reason) ?? throw CreateRejection(QuorumError.Overloaded, reason!);
     }
 
     private void ThrowIfTooLarge(ReadOnlyMemory<byte> payload)

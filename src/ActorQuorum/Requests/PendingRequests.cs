@@ -48,6 +48,9 @@ internal sealed class PendingRequests(
     /// </summary>
     public bool IsFull => _byId.Count >= MaxRequests || _sizeBytes >= limits.PendingSizeBytes * MemberCount;
 
+    /// <summary>Keep-alives have a higher limit, so that an overload by other requests ends no lease.</summary>
+    public bool IsFullForRenewals => _byId.Count >= 2 * MaxRequests;
+
     public int WaitingCount => _waiting.Count;
 
     /// <summary>The number of pending commands from this node's own clients.</summary>

@@ -51,9 +51,9 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     /// <summary>If <paramref name="isTls"/> is null, client URLs are reported with the scheme of the current request.</summary>
     public EtcdApi(
         IQuorumNode node, LimitOptions limits, MetricsOptions metrics, ServerOptions server, AdminAddress? admin, RemoteAccess? remote,
-        bool? isTls, int maxStreams, TimeProvider time, ILogger log, ILoggerFactory loggers)
+        bool? isTls, StreamLimitGuard streams, TimeProvider time, ILogger log, ILoggerFactory loggers)
     {
-        Calls = new(new(maxStreams, log, time));
+        Calls = new(streams);
         var messageLimitBytes = limits.RequestSizeBytes + MessageOverheadBytes;
         Budget = IServedNode.Of(node)?.Memory ?? MemoryBudget.Create(limits.ClientMemoryBytes);
         _metrics = new(node, metrics, Budget);

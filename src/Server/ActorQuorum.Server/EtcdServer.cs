@@ -149,9 +149,9 @@ public sealed class EtcdServer : IAsyncDisposable
         var (listeners, monitors) = (resolved.ConvertAll(clients.Add), monitoringAddresses.ConvertAll(monitoring.Add));
         var admin = adminAddresses is [var adminAddress] ? new AdminAddress(clients.Add(adminAddress)) : null;
         remote.IsAdminAddress = admin is null ? null : admin.Matches;
+        var streams = new StreamLimitGuard(PortListener.GetMaxStreams(limits), clients.Port.MaxConnections, log, time);
         var api = new EtcdApi(
-            node, limits, metrics, server, admin, remote, isTls: tls is { AllowsPlain: false }, PortListener.GetMaxStreams(limits), time,
-            log, loggers);
+            node, limits, metrics, server, admin, remote, isTls: tls is { AllowsPlain: false }, streams, time, log, loggers);
         try
         {
             await monitoring.StartAsync(new HttpApplication(api, api.HandleMonitoringAsync), cancellationToken);

@@ -81,7 +81,7 @@ internal sealed class RequestRouter(
     {
         metrics.ReceivedForwarded++;
         var reply = new ReplyToPeer(_outbox, from, forward);
-        if (pending.IsFull)
+        if (Command.IsForRenewal(forward.Payload) ? pending.IsFullForRenewals : pending.IsFull)
             reply.Fail(QuorumError.Overloaded, $"overloaded: {pending.Count} requests are pending on the leader; retry later");
         else
             Accept(new(forward.Kind, Consistency.Linearizable, forward.Payload, forward.Timeout, reply) { IsForwarded = true });

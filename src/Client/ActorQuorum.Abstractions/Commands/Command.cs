@@ -170,6 +170,10 @@ internal static class Command
     public static bool IsForLeader(ReadOnlyMemory<byte> query) =>
         query.Length >= PrefixBytes && (CommandKind)query.Span[1] is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive;
 
+    /// <summary>Whether a query renews a lease, or checks the permission to do so.</summary>
+    public static bool IsForRenewal(ReadOnlyMemory<byte> query) =>
+        query.Length >= PrefixBytes && (CommandKind)query.Span[1] is CommandKind.LeaseKeepAlive or CommandKind.LeaseAccess;
+
     public static bool IsForJournal(CommandKind kind) => kind is CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents
         or CommandKind.MapJournal or CommandKind.PurgeJournal or CommandKind.NoteDelete or CommandKind.ChangeJournal;
 

@@ -172,11 +172,15 @@ internal sealed class HostedApi : IDisposable
         kestrel.RequestHeaderEncodingSelector = header => AuthorityEncoding.ForHeader(header) ?? other(header);
     }
 
-    private EtcdApi Create() => new(
-        _services.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server,
-        admin: null, remote: null, isTls: null,
-        _services.GetRequiredService<IOptions<KestrelServerOptions>>().Value.Limits.Http2.MaxStreamsPerConnection,
-        TimeProvider.System, _log, _loggers);
+    private EtcdApi Create()
+    {
+        var kestrel = _services.GetRequiredService<IOptions<KestrelServerOptions>>().Value.Limits;
+        return new(
+            _services.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server, admin: null, remote: null,
+            isTls: null,
+            new(kestrel.Http2.MaxStreamsPerConnection, kestrel.MaxConcurrentConnections ?? long.MaxValue, _log, TimeProvider.System),
+            TimeProvider.System, _log, _loggers);
+    }
 
     /// <summary>
     /// At shutdown, cancels watches and lock waits, gives the other calls a short time to finish, and then aborts any that remain. Kestrel

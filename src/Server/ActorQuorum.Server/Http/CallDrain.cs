@@ -103,6 +103,15 @@ internal sealed class CallDrain : IDisposable
     /// </summary>
     public async Task RunLongJsonCallAsync(HttpContext context, Func<Task> call)
     {
+        // A keep-alive is a stream too, but a holder needs it as much as its Unlock.
+        var isKeepAlive = context.Request.Path.Value!.EndsWith("/keepalive", StringComparison.Ordinal);
+        if (!isKeepAlive && _streams.LacksConnectionFor(context.Request))
+        {
+            context.Response.Headers.Connection = "close";
+            await HttpReply.Failure(ErrorTable.TooManyRequests).SendAsync(context);
+            return;
+        }
+
         using var registration = LongCallsEnd.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
         await _streams.RunAsync(context, call);
     }

@@ -39,6 +39,8 @@ internal sealed class SharedPort(
 
     public FileDescriptorBudget Descriptors { get; init; } = FileDescriptorBudget.Process;
 
+    public int MaxConnections => maxConnections;
+
     public int Connections => Volatile.Read(ref _connections);
 
     /// <summary>The address of the most recent bind attempt, for error messages.</summary>

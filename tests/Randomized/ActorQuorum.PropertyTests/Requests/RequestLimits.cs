@@ -31,6 +31,7 @@ internal static class RequestLimits
         var random = new Random((int)seed);
         ApproachQuota(random);
         OverloadLeader(random);
+        RenewAtFullLeader(random);
         SendLargeRequests(random);
         RetryInFullStore(random);
         CountOwnCommands(random);
@@ -110,6 +111,25 @@ internal static class RequestLimits
                 }
                 Check.Equal(new(oldest.Forward.RequestId, result, null, null) { AppliedIndex = id }, Assert.Single(replies));
             }
+        }
+    }
+
+    /// <summary>A leader that rejects other forwarded requests still accepts as many keep-alives.</summary>
+    private static void RenewAtFullLeader(Random random)
+    {
+        var options = TestReplica.Options with { Limits = new() { PendingRequests = random.Next(2, 6) } };
+        var fixture = new RouterFixture(FeatureLevel.Current, options);
+        fixture.Elect(fixture.Node.View.Self);
+        var limit = options.Limits.PendingRequests * fixture.Node.View.Members.Count;
+        var id = 0;
+        Fill(RequestKind.Command, StringCommands.Put("key", "value"));
+        Fill(RequestKind.Lease, LeaseRequests.KeepAlive(1));
+
+        void Fill(RequestKind kind, ReadOnlyMemory<byte> payload)
+        {
+            for (var sent = 0; sent <= limit; sent++) fixture.Router.Accept(s_peer, new(++id, kind, payload, TimeSpan.FromMinutes(1)));
+            var rejection = Assert.Single(fixture.Take<ForwardReply>());
+            Check.Equal((id, QuorumError.Overloaded), (rejection.RequestId, rejection.Error));
         }
     }
 

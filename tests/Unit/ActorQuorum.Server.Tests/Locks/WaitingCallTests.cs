@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
+using ActorQuorum.Locks;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
 using ActorQuorum.Stores;
@@ -25,6 +26,31 @@ public sealed class WaitingCallTests
         await UnlockAsync(fixture, held);
 
         await Task.WhenAll(waiters).InTime();
+    }
+
+    [Fact]
+    public async Task Json_waiters_leave_connections_for_the_unlock_and_the_keep_alive()
+    {
+        const int MaxConnections = 16;
+        await using var fixture = await ServerFixture.OpenAsync(new LimitOptions { PendingRequests = MaxConnections });
+        using JsonClient holder = new(fixture.Server.Address), waiter = new(fixture.Server.Address);
+        var lease = await GrantAsync(fixture);
+        var key = LockWaiter.CreateKey(s_name, lease);
+        await new QuorumStore(fixture.Node).PutAsync(key.Memory, "", lease);
+        List<Task<JsonReply>> waiters = [];
+        while (waiters is not [.., { IsCompleted: true }])
+        {
+            waiters.Add(waiter.PostAsync("/v3/lock/lock", $$"""{"name":"{{s_name.ToBase64()}}","lease":{{await GrantAsync(fixture)}}}"""));
+            await Eventually.ShouldBeAsync(
+                async () => waiters[^1].IsCompleted || await CountKeysAsync(fixture) > waiters.Count, "the call waits or has failed");
+        }
+
+        (waiters.Count, (await waiters[^1]).Status).ShouldBe((MaxConnections - 1, 429));
+        fixture.Node.MissesLeases = true;
+        (await holder.PostAsync("/v3/lease/keepalive", $$"""{"ID":{{lease}}}""")).Status.ShouldBe(200);
+        fixture.Node.MissesLeases = false;
+        (await holder.PostAsync("/v3/lock/unlock", $$"""{"key":"{{key.ToBase64()}}"}""")).Status.ShouldBe(200);
+        (await waiters[0]).Status.ShouldBe(200);
     }
 
     [Fact]

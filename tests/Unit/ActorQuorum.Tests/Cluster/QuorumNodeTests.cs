@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.Leases;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -113,8 +114,10 @@ public sealed class QuorumNodeTests : IAsyncLifetime
         using var cancellation = new CancellationTokenSource();
         var waiting = Enumerable.Range(0, 2).Select(i => loneNode.ProposeAsync(Put($"k{i}", "x"), cancellation.Token)).ToArray();
         (await Should.ThrowAsync<QuorumException>(() => loneNode.ProposeAsync(Put("k", "x")))).Error.ShouldBe(QuorumError.Overloaded);
+        var keepAlive = loneNode.QueryAsync(LeaseRequests.KeepAlive(1), Consistency.Linearizable, cancellation.Token);
+        keepAlive.IsFaulted.ShouldBeFalse("keep-alives have a limit of their own");
         await cancellation.CancelAsync();
-        foreach (var task in waiting) await Should.ThrowAsync<OperationCanceledException>(() => task);
+        foreach (var task in waiting.Append(keepAlive)) await Should.ThrowAsync<OperationCanceledException>(() => task);
         var nextRequest = loneNode.ProposeAsync(Put("k", "x"));
         nextRequest.IsFaulted.ShouldBeFalse("cancelled requests no longer count");
         await loneNode.StopAsync();
