@@ -52,6 +52,8 @@ internal sealed class OperatorConsole(Datacenter datacenter, SplitBrainOracle or
             machine.Mount(FileBackups[machine].Copy(datacenter.NextSeed()));
             var cluster = machine.Directory.Cluster!;
             cluster.WasRolledBack = true;
+            var areAllRolledBack = FileBackups.All(backup => backup.Value.Cluster != cluster || machines.Contains(backup.Key));
+            if (!areAllRolledBack) continue;
             foreach (var successor in datacenter.Clusters.Where(other => other != cluster && other.Continues(cluster)))
                 cluster.RolledBackAfter.TryAdd(successor, datacenter.Host.Now);
         }
