@@ -47,6 +47,8 @@ internal sealed class RedactedSnapshot(IFile snapshot, string path) : ReadOnlyFi
 
         public Copy(IFile snapshot, string path)
         {
+            // The copy computes its own hash.
+            (snapshot as ExpandedSnapshot)?.SkipsHash = true;
             var level = StateHeader.Read(new SnapshotReader(snapshot, path, withHash: false)).Level;
             _keyBytes = TokenKeyTrailer.IsPresent(level) ? TokenKeyTrailer.SizeBytes : 0;
             _reader = new(snapshot, path, withHash: false);

@@ -3,6 +3,8 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 
@@ -35,7 +37,7 @@ internal static class ContentDigest
             Add(hash, gap.After);
         }
 
-        new KeyHasher(hash, view.Watermark).AddAll(view.Keys.Versions());
+        new KeyHasher(hash.AppendData, view.Watermark).AddAll(view.Keys.Versions());
 
         foreach (var lease in view.Keys.Leases.All)
         {
@@ -58,15 +60,18 @@ internal static class ContentDigest
     }
 
     /// <summary>
-    /// Hashes the keys and their readable versions up to a revision. Members with the same compacted revision get the same hash.
+    /// Hashes the keys and their readable versions up to a revision. Members at the same compacted revision and level get the same hash.
     /// </summary>
     /// <remarks><paramref name="onHashed"/> receives the size of each key and version, and can block to throttle the work.</remarks>
-    public static uint Compute(IKeyReader index, long revision, CompactionWatermark compacted, Action<long>? onHashed = null)
+    public static uint Compute(
+        IKeyReader index, long revision, CompactionWatermark compacted, int level = FeatureLevel.Current, Action<long>? onHashed = null)
     {
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        new KeyHasher(hash, compacted, revision).AddAll(index.Versions(), onHashed);
-
-        return BinaryPrimitives.ReadUInt32LittleEndian(hash.GetHashAndReset());
+        // The result has only 32 bits, so a CRC serves as well as SHA-256, which only members of the previous release need.
+        var crc = 0u;
+        using var hash = level < FeatureLevel.KeyChecksums ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
+        Action<ReadOnlySpan<byte>> append = hash is null ? bytes => crc = Crc32C.Append(crc, bytes) : hash.AppendData;
+        new KeyHasher(append, compacted, revision).AddAll(index.Versions(), onHashed);
+        return hash is null ? crc : BinaryPrimitives.ReadUInt32LittleEndian(hash.GetHashAndReset());
     }
 
     private static void Add(IncrementalHash hash, long number)
@@ -78,7 +83,7 @@ internal static class ContentDigest
 }
 
 /// <summary>Hashes keys and their readable versions up to a revision.</summary>
-internal sealed class KeyHasher(IncrementalHash hash, CompactionWatermark compacted, long revision = long.MaxValue)
+internal sealed class KeyHasher(Action<ReadOnlySpan<byte>> appendToHash, CompactionWatermark compacted, long revision = long.MaxValue)
 {
     /// <summary>The cost, in bytes, that is reported for visiting a version or a key, in addition to its content.</summary>
     private const int MinBytes = 100;
@@ -173,7 +178,7 @@ internal sealed class KeyHasher(IncrementalHash hash, CompactionWatermark compac
 
     private void Flush()
     {
-        hash.AppendData(_batch.WrittenSpan);
+        appendToHash(_batch.WrittenSpan);
         _batch.ResetWrittenCount();
     }
 }

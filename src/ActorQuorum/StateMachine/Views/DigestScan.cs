@@ -21,7 +21,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
 
     public long HashedBytes { get; private set; }
 
-    private KeyHasher Hasher => field ??= new(_hash, view.Watermark, revision) { UsesChecksums = true };
+    private KeyHasher Hasher => field ??= new(_hash.AppendData, view.Watermark, revision) { UsesChecksums = true };
 
     /// <summary>Hashes the next batch of keys. Returns false when all keys have been hashed.</summary>
     public bool Advance(long budgetBytes)

@@ -39,6 +39,9 @@ internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, 
     /// </summary>
     public long? Since { get; set; }
 
+    /// <inheritdoc cref="SnapshotWriter.SkipsHash"/>
+    public bool SkipsHash { get; set; }
+
     public bool IsMeasured => _stateBytes is not null;
 
     /// <summary>The length of the expanded file. Getting it scans all keys, unless <see cref="Measure"/> has already done so.</summary>
@@ -103,7 +106,8 @@ internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, 
         {
             _expansion?.Writer.Dispose();
             var (window, state) = (new FileWindow(), OpenState());
-            _expansion = new(state, new(window, _header), window, snapshot.References!.Keys?.Expand(state, Since));
+            var keysInTables = snapshot.References!.Keys?.Expand(state, Since);
+            _expansion = new(state, new(window, _header) { SkipsHash = SkipsHash }, window, keysInTables);
         }
 
         var (reader, writer, output, keys) = _expansion;

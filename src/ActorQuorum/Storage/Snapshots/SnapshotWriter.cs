@@ -39,6 +39,9 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     /// </summary>
     public Action<long>? RequireFreeSpace { get; set; }
 
+    /// <summary>Whether to leave the blocks out of the hash, for a reader that ignores it.</summary>
+    public bool SkipsHash { get; init; }
+
     /// <summary>The SHA-256 hash of the file, available after <see cref="Complete"/>.</summary>
     public byte[] Hash { get; private set; } = [];
 
@@ -112,6 +115,6 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     private void Append(ReadOnlySpan<byte> bytes)
     {
         _file.Append(bytes);
-        _hash.AppendData(bytes);
+        if (!SkipsHash) _hash.AppendData(bytes);
     }
 }

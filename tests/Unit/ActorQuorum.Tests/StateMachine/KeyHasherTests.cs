@@ -1,4 +1,6 @@
 using System.Security.Cryptography;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.Values;
 
@@ -39,7 +41,9 @@ public sealed class KeyHasherTests
             writer.Write(0L);
         }
 
-        ContentDigest.Compute(View.Keys, View.Revision, View.Watermark).ShouldBe(BitConverter.ToUInt32(SHA256.HashData(bytes.ToArray())));
+        ContentDigest.Compute(View.Keys, View.Revision, View.Watermark, FeatureLevel.Previous)
+            .ShouldBe(BitConverter.ToUInt32(SHA256.HashData(bytes.ToArray())));
+        ContentDigest.Compute(View.Keys, View.Revision, View.Watermark).ShouldBe(Crc32C.Append(0, bytes.ToArray()));
     }
 
     [Fact]
@@ -48,7 +52,8 @@ public sealed class KeyHasherTests
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         HashSet<string> states = [];
 
-        new KeyHasher(hash, View.Watermark).AddAll(View.Keys.Versions(), _ => states.Add(Convert.ToHexString(hash.GetCurrentHash())));
+        new KeyHasher(hash.AppendData, View.Watermark)
+            .AddAll(View.Keys.Versions(), _ => states.Add(Convert.ToHexString(hash.GetCurrentHash())));
 
         states.Count.ShouldBeInRange(2, Keys / 50);
     }
