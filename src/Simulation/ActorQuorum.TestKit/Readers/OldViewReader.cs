@@ -51,7 +51,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     private static byte[] Hash(KeyValueView view, IndexSlot keyEntry)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        new KeyHasher(hash, view.Watermark, view.Revision)
+        new KeyHasher(hash.AppendData, view.Watermark, view.Revision)
             .AddAll(view.Keys.Versions(keyEntry.Key).TakeWhile(version => version.HasKey(keyEntry.Key)));
         return hash.GetHashAndReset();
     }
