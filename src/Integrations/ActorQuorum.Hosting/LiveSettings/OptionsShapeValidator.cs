@@ -11,30 +11,30 @@ namespace ActorQuorum.Hosting.LiveSettings;
 /// Checks by reflection that the settings stored in the cluster have the shape of an options type, for <c>KeepLastValid</c>. For example,
 /// it finds plain text in place of a list, which the configuration binder would silently skip, leaving the property at its default.
 /// </summary>
-/// <param name="settings">The settings that are stored in the cluster, by name.</param>
-/// <param name="names">Knows which stored values are plain text, and which are JSON objects or arrays (documents).</param>
+/// <param name="settings">The settings that are stored in the cluster.</param>
 /// <param name="merged">The application's configuration from all sources.</param>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = TrimmingJustification)]
 [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = TrimmingJustification)]
 [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = TrimmingJustification)]
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = TrimmingJustification)]
-internal sealed class OptionsShapeValidator(IDictionary<string, string?> settings, SettingNames names, IConfiguration merged)
+internal sealed class OptionsShapeValidator(StoredSettings settings, IConfiguration merged)
 {
     public const string ExpectedObject = "a JSON object";
 
     private const int MaxDepth = 64;
     public const string TrimmingJustification = "A property whose metadata was trimmed is not checked.";
 
-    private readonly ILookup<string, string> _children = settings.Keys.SelectMany(ListSelfAndAncestors)
-        .Distinct(StringComparer.OrdinalIgnoreCase)
-        .ToLookup(name => ConfigurationPath.GetParentPath(name) ?? "", StringComparer.OrdinalIgnoreCase);
-
     /// <summary>
     /// Returns the first setting that does not match its type, with a description of the expected value, or null. Plain text in a parent of
     /// the section also counts, because a malformed JSON document there removes the section's values.
     /// </summary>
-    public (string Name, string Expected)? FindMismatch(string section, Type options) =>
-        ListSelfAndAncestors(section).FirstOrDefault(names.IsText) is { } text ? (text, ExpectedObject) : FindAt(section, options);
+    public (string Name, string Expected)? FindMismatch(string section, Type options)
+    {
+        for (var name = section; name is not null; name = ConfigurationPath.GetParentPath(name))
+            if (settings.IsText(name))
+                return (name, ExpectedObject);
+        return FindAt(section, options);
+    }
 
     /// <summary>Describes the value that a property needs if the empty string cannot be converted to its type, or returns null.</summary>
     /// <param name="options">The options type.</param>
@@ -53,7 +53,7 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
         return converter.CanConvertFrom(typeof(string)) && !CanConvert(converter, "") ? $"a value of the type {type.Name}" : null;
     }
 
-    public bool HasStoredChildren(string name) => _children.Contains(name);
+    public bool HasStoredChildren(string name) => name.AsSpan().Count(':') < MaxDepth && settings.ListValues(Join(name, "")).Any();
 
     /// <summary>
     /// Lists the bindable properties. If two properties map to the same key, the one with a setter is used, because the other is computed
@@ -62,13 +62,6 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
     public static IEnumerable<PropertyInfo> ListProperties(Type type) =>
         type.GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(property => property.GetIndexParameters() is [])
             .OrderBy(property => !property.CanWrite).DistinctBy(GetKey);
-
-    /// <summary>Lists a path and then its ancestors: <c>A:B:C</c>, <c>A:B</c>, <c>A</c>.</summary>
-    private static IEnumerable<string> ListSelfAndAncestors(string name)
-    {
-        var parts = name.Split(':', MaxDepth);
-        return Enumerable.Range(1, parts.Length).Reverse().Select(count => string.Join(':', parts, 0, count));
-    }
 
     public static string GetKey(PropertyInfo property) =>
         property.GetCustomAttribute<ConfigurationKeyNameAttribute>()?.Name ?? property.Name;
@@ -94,8 +87,8 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
     private (string Name, string Expected)? FindAt(string name, Type type)
     {
         if (type == typeof(object) || type == typeof(byte[]) || type.IsAssignableTo(typeof(IConfiguration))) return null;
-        var isStored = settings.TryGetValue(name, out var value);
-        var hasChildren = _children.Contains(name);
+        var isStored = settings.TryGet(name, out var value);
+        var hasChildren = HasStoredChildren(name);
         var allowsNull = !type.IsValueType || Nullable.GetUnderlyingType(type) is not null;
 
         // There is nothing to check if the setting is absent, or is a stored null that the type allows.
@@ -118,12 +111,13 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
         var isEmptyArray = item is not null && value == "";
 
         // The type is an object or a collection, so it needs child keys, a JSON document, or the empty string that stands for [].
-        if (names.IsText(name) || !(hasChildren || names.IsDocument(name) || isEmptyArray))
+        if (settings.IsText(name) || !(hasChildren || settings.Find(name)?.Document is not null || isEmptyArray))
             return (name, item is null ? ExpectedObject : "a JSON array or object, such as []");
 
         // A child named 0 means that an array was stored in place of an object.
-        if (item is null && _children[name].Contains(Join(name, "0"), StringComparer.OrdinalIgnoreCase)) return (name, ExpectedObject);
-        var mismatches = item is null ? FindInProperties(name, type) : _children[name].Select(child => FindInItem(child, key, item));
+        var children = hasChildren ? settings.ListChildKeys(Join(name, "")).Distinct(StringComparer.OrdinalIgnoreCase) : [];
+        if (item is null && children.Contains("0")) return (name, ExpectedObject);
+        var mismatches = item is null ? FindInProperties(name, type) : children.Select(child => FindInItem(Join(name, child), key, item));
         return mismatches.FirstOrDefault(mismatch => mismatch is not null);
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorQuorum.Client;
 using ActorQuorum.Copies;
 using ActorQuorum.Hosting.LiveSettings;
@@ -17,7 +18,8 @@ namespace ActorQuorum.LiveSettings;
 /// </summary>
 /// <remarks>
 /// The provider is also its own <see cref="IConfigurationSource"/>, so a builder that rebuilds its sources gets the same running instance.
-/// If the cluster is replaced by an empty one, the previous settings stay in use until their keys are restored.
+/// If the cluster is replaced by an empty one, the previous settings stay in use until their keys are restored. The base class's
+/// <see cref="ConfigurationProvider.Data"/> has only the values that the application sets itself, which last until the next change.
 /// </remarks>
 internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings json, bool isOptional, TimeSpan startupTimeout)
     : ConfigurationProvider, IConfigurationSource, IDisposable
@@ -26,25 +28,24 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     private static readonly TimeSpan s_maxReload = TimeSpan.FromSeconds(2);
 
     private readonly Lock _publishLock = new();
-    private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
-    private SettingNames _names = new(json);
     private volatile ILogger _log = NullLogger.Instance;
     private volatile LocalCopy? _copy;
-    private volatile HashSet<string> _warnings = [];
     private QuorumClient? _client;
     private int _referenceCount;
-    private IReadOnlyDictionary<Bytes, StoreEntry>? _published;
+
+    /// <summary>The settings that readers see. They do not change while the listeners of a reload run.</summary>
+    private volatile StoredSettings _published = new(json, PrefixBytes: 0);
 
     /// <summary>
-    /// The period in which the client followed the cluster that the published settings came from. It ends when that cluster is restored or
+    /// The settings after the copy's last batch of changes. Each copy has its own box, because a stopped copy can still deliver a batch.
+    /// </summary>
+    private volatile StrongBox<StoredSettings> _latest = new();
+
+    /// <summary>
+    /// The period in which the client followed the cluster that the latest settings came from. It ends when that cluster is restored or
     /// replaced.
     /// </summary>
     private ClusterEpoch? _sourceCluster;
-
-    /// <summary>
-    /// After the cluster was replaced by an empty one, the previous entries that the new cluster does not have yet. They stay in use.
-    /// </summary>
-    private volatile StoreEntry[] _retainedEntries = [];
 
     /// <summary>The options of the client that this provider creates and disposes, or null if it is given a <see cref="Store"/>.</summary>
     public QuorumClientOptions? ClientOptions { get; set; }
@@ -56,16 +57,8 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     public Func<QuorumClientOptions?>? Fallback { get; set; }
 
     /// <summary>Why the published settings differ from those in the cluster, or null if they do not.</summary>
-    public string? Problem
-    {
-        get
-        {
-            if (_retainedEntries is [var lost, ..])
-                return $"The cluster was replaced, and lacks settings such as '{lost.Key}'. Restore them, or restart to discard them.";
-            if (_names.HasRejectedDocument) return "A JSON document of the settings is invalid, so its new values are not in use.";
-            return _copy?.Current.Problem is null ? null : $"The settings under '{prefix}' cannot be read, so they may be out of date.";
-        }
-    }
+    public string? Problem => _published.Problem
+        ?? (_copy?.Current.Problem is null ? null : $"The settings under '{prefix}' cannot be read, so they may be out of date.");
 
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
@@ -85,12 +78,12 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
         if (OptionsBindingContext.Observe(parentPath ?? "", isListing: true) is { } section) RequireBindable(section);
-        return base.GetChildKeys(earlierKeys, parentPath);
+        return base.GetChildKeys(_published.ListChildKeys(parentPath is null ? "" : $"{parentPath}:").Concat(earlierKeys), parentPath);
     }
 
     public override bool TryGet(string key, out string? value)
     {
-        var isStored = base.TryGet(key, out value);
+        var isStored = base.TryGet(key, out value) || _published.TryGet(key, out value);
         if (OptionsBindingContext.Observe(key, isListing: false) is not { } section) return isStored;
         RequireBindable(section);
 
@@ -104,7 +97,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// </summary>
     public void ValidateBinding(string section, object options, object defaults, IConfiguration merged)
     {
-        var shape = new OptionsShapeValidator(Data, _names, merged);
+        var shape = new OptionsShapeValidator(_published, merged);
         if (shape.FindMismatch(section, options.GetType()) is var (name, expected)) throw CreateMismatchError(name, expected);
         if (new DroppedItemDetector(shape, merged).Find(section, options.GetType(), options, defaults) is { } incomplete)
         {
@@ -119,14 +112,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     {
         Stop();
         ClientOptions = options;
-        lock (_publishLock)
-        {
-            _names = new(json);
-            _published = null;
-            _retainedEntries = [];
-            Data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-        }
-
+        lock (_publishLock) _published = new(json, PrefixBytes: 0);
         Start();
     }
 
@@ -144,7 +130,10 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         }
 
         if (Store is null) return;
-        var copy = _copy = new(Store, StoreRange.StartingWith(prefix));
+        var latest = _latest = new(new StoredSettings(json, Bytes.FromString(prefix).Length));
+        var copy = _copy = new(
+            Store, StoreRange.StartingWith(prefix), LocalCopy.DefaultMaxBytes,
+            (before, batch) => latest.Value = Apply(latest.Value!, before, batch));
         try
         {
             Scheduler.Wait(() => copy.LoadAsync(startupTimeout));
@@ -174,7 +163,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     public void StartLogging(ILogger log)
     {
         _log = log;
-        foreach (var warning in _warnings) Warn(warning);
+        foreach (var warning in _latest.Value?.Warnings ?? []) Warn(warning);
         if (_copy?.Current.Problem is { } problem) Warn(problem);
     }
 
@@ -202,7 +191,8 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// </summary>
     private void RequireBindable(string section)
     {
-        if (_names.IsText(section) || (_names.IsArrayInPlaceOfObject(section) && !OptionsBindingContext.IsCollection))
+        if (_published.IsText(section)
+            || (_published.Find(section) is { IsArrayInPlaceOfObject: true } && !OptionsBindingContext.IsCollection))
             throw CreateMismatchError(section, OptionsShapeValidator.ExpectedObject);
     }
 
@@ -227,55 +217,48 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     private void Warn(Exception problem) =>
         _log.LogWarning("The settings under {Prefix} stay as they are, because they cannot be read: {Reason}", prefix, problem.Message);
 
+    /// <summary>Returns the settings after a batch of the copy. It returns the same instance if no key has changed.</summary>
+    private StoredSettings Apply(StoredSettings settings, LocalCopyState before, StoreChanges batch)
+    {
+        if (!batch.IsSnapshot) return batch.Changes is [] ? settings : settings.Apply(batch.Changes, Warn);
+        var wasReplaced = _sourceCluster is { HasEnded: true };
+        _sourceCluster = Store?.Gateway.Epoch;
+        if (batch.Changes.Select(change => change.Entry).SequenceEqual(before.Entries.Values)) return settings;
+
+        // The keys vanished because the cluster was replaced, and not because someone deleted them, so keep them.
+        if (wasReplaced && batch.Changes is [])
+        {
+            settings = settings.Retain();
+            _log.LogWarning("The settings stay as they are. {Reason}", settings.Problem);
+            return settings;
+        }
+
+        var deletes = before.Entries.Keys.Select(key => new StoreChange(key, Entry: null, Previous: null));
+        return settings.Apply(deletes.Concat(batch.Changes), Warn);
+    }
+
     /// <summary>
-    /// Publishes the current state of <paramref name="copy"/>. The state is read inside the lock, so that an older state never overwrites a
-    /// newer one.
+    /// Publishes the latest settings of <paramref name="copy"/>. They are read inside the lock, so that older settings never overwrite
+    /// newer ones.
     /// </summary>
     private void Publish(LocalCopy copy)
     {
-        // Ignore a copy that SwitchTo has replaced, and one that has not been loaded yet (revision zero).
         lock (_publishLock)
-            if (copy == _copy && copy.Current is { Revision: > 0 } state)
-                Publish(state);
-    }
-
-    /// <summary>
-    /// Removes the retained entries that the new cluster has again, either as the same key or within a JSON document. A retained key would
-    /// otherwise override the document's value.
-    /// </summary>
-    private void DropRestoredEntries(LocalCopyState state)
-    {
-        var stored = new SettingNames(json).Read(state.Entries.Values, _prefixBytes, new HashSet<string>());
-        _retainedEntries = Array.FindAll(
-            _retainedEntries, entry => !state.Entries.ContainsKey(entry.Key)
-                && !stored.ContainsKey(SettingNames.GetName(entry, _prefixBytes)));
-    }
-
-    private void Publish(LocalCopyState state)
-    {
-        // The keys vanished because the cluster was replaced, and not because someone deleted them, so keep them.
-        if (state.Entries.Count == 0 && _published is { Count: > 0 } && _sourceCluster is { HasEnded: true })
         {
-            _retainedEntries = [.. _retainedEntries, .. _published.Values];
-            _log.LogWarning("The settings stay as they are. {Reason}", Problem);
-        }
-
-        if (state.IsCurrent) _sourceCluster = Store?.Gateway.Epoch;
-        if (state.Entries == _published) return;
-        _published = state.Entries;
-        HashSet<string> warnings = [];
-        if (_retainedEntries.Length > 0) DropRestoredEntries(state);
-        Data = _names.Read(_retainedEntries.Concat(state.Entries.Values), _prefixBytes, warnings);
-        foreach (var warning in warnings.Except(_warnings)) Warn(warning);
-        _warnings = warnings;
-        try
-        {
-            OnReload();
-        }
-        catch (AggregateException error)
-        {
-            // A listener that rejects a value must not stop the watch, or the change that corrects the value would never arrive.
-            _log.LogError(error, "The application rejected revision {Revision} of the settings under {Prefix}", state.Revision, prefix);
+            // Ignore a copy that SwitchTo has replaced, and one that has not been loaded yet (revision zero).
+            var revision = copy.Current.Revision;
+            if (copy != _copy || revision == 0 || ReferenceEquals(_latest.Value, _published)) return;
+            _published = _latest.Value!;
+            Data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+            try
+            {
+                OnReload();
+            }
+            catch (AggregateException error)
+            {
+                // A listener that rejects a value must not stop the watch, or the change that corrects the value would never arrive.
+                _log.LogError(error, "The application rejected revision {Revision} of the settings under {Prefix}", revision, prefix);
+            }
         }
     }
 }

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using ActorQuorum.LiveSettings;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,26 +23,15 @@ public sealed class JsonSettingTests
             if (seed % 3 == 0) text = text.Remove(random.Next(text.Length), 1);
             var old = Regex.IsMatch(text, @"^(?>\s|//.*|/\*(?s:.*?)\*/)*\[") ? "[1]" : "{\"old\": 1}";
             var encoding = s_encodings[random.Next(s_encodings.Length)];
-            var names = new SettingNames(JsonSettings.AsSections);
-            Read(names, old);
+            var history = new SettingsHistory(JsonSettings.AsSections);
+            Read(history, old);
 
-            var settings = Read(names, (byte[])[.. encoding.Preamble, .. encoding.GetBytes(text)]);
+            var settings = Read(history, (byte[])[.. encoding.Preamble, .. encoding.GetBytes(text)]);
 
             var expected = ReadAsFile(text);
-            names.HasRejectedDocument.ShouldBe(expected is null, text);
+            history.HasRejectedDocument.ShouldBe(expected is null, text);
             settings.ShouldBe(expected ?? ReadAsFile(old)!, ignoreOrder: true, text);
         }
-    }
-
-    [Fact]
-    public void Reading_a_short_setting_allocates_little_because_each_change_reads_all_of_them()
-    {
-        StoreEntry[] entries = [.. Enumerable.Range(0, 1000).Select(key => new StoreEntry($"Shop/{key}", "value", 1, 2, 2))];
-        var before = GC.GetAllocatedBytesForCurrentThread();
-
-        new SettingNames(JsonSettings.AsSections).Read(entries, prefixBytes: 0, new HashSet<string>()).Count.ShouldBe(entries.Length);
-
-        ((GC.GetAllocatedBytesForCurrentThread() - before) / entries.Length).ShouldBeLessThan(2000);
     }
 
     [Theory]
@@ -59,10 +47,10 @@ public sealed class JsonSettingTests
     [InlineData("//server/share", false)]
     public void A_new_replica_tells_a_broken_document_from_a_text(string text, bool isBroken)
     {
-        var names = new SettingNames(JsonSettings.AsSections);
+        var history = new SettingsHistory(JsonSettings.AsSections);
 
-        Read(names, text).ShouldBe([new("s", text)]);
-        names.HasRejectedDocument.ShouldBe(isBroken);
+        Read(history, text).ShouldBe([new("s", text)]);
+        history.HasRejectedDocument.ShouldBe(isBroken);
     }
 
     [Theory]
@@ -74,25 +62,25 @@ public sealed class JsonSettingTests
     [InlineData("// sale\n{\n  \"Discount\": 20")]
     public void Text_with_a_bracket_replaces_a_document_only_after_the_key_is_deleted(string text)
     {
-        var names = new SettingNames(JsonSettings.AsSections);
-        Read(names, "{\"On\": true}");
+        var history = new SettingsHistory(JsonSettings.AsSections);
+        Read(history, "{\"On\": true}");
 
-        Read(names, text).ShouldBe([new("s:On", "True")]);
-        names.HasRejectedDocument.ShouldBeTrue();
+        Read(history, text).ShouldBe([new("s:On", "True")]);
+        history.HasRejectedDocument.ShouldBeTrue();
 
-        names.Read([new StoreEntry("s", text, 4, 4, 1)], prefixBytes: 0, new HashSet<string>()).ShouldBe([new("s", text)]);
-        names.HasRejectedDocument.ShouldBeFalse();
+        history.Put(new StoreEntry("s", text, 4, 4, 1)).ShouldBe([new("s", text)]);
+        history.HasRejectedDocument.ShouldBeFalse();
     }
 
     [Fact]
     public void A_value_that_is_not_UTF_8_warns()
     {
-        HashSet<string> warnings = [];
+        var history = new SettingsHistory(JsonSettings.AsSections);
         StoreEntry[] entries = [new("a", Encoding.Latin1.GetBytes("Köln"), 1, 1, 1), new("b", "K\uFFFDln", 2, 2, 1)];
 
-        new SettingNames(JsonSettings.AsSections).Read(entries, prefixBytes: 0, warnings);
+        history.Put(entries);
 
-        warnings.ShouldHaveSingleItem().ShouldStartWith("'a' has bytes that are not valid UTF-8");
+        history.Warnings.ShouldHaveSingleItem().ShouldStartWith("'a' has bytes that are not valid UTF-8");
     }
 
     [Theory]
@@ -103,13 +91,12 @@ public sealed class JsonSettingTests
     [InlineData("True\n", 0)]
     public void Text_that_replaces_a_document_warns_unless_it_is_a_flag(string text, int count)
     {
-        var names = new SettingNames(JsonSettings.AsSections);
-        HashSet<string> warnings = [];
-        names.Read([new StoreEntry("s", "{\"On\": true}", 1, 1, 1)], prefixBytes: 0, warnings);
+        var history = new SettingsHistory(JsonSettings.AsSections);
+        history.Put(new StoreEntry("s", "{\"On\": true}", 1, 1, 1));
 
-        names.Read([new StoreEntry("s", text, 1, 2, 2)], prefixBytes: 0, warnings).ShouldBe([new("s", text)]);
+        history.Put(new StoreEntry("s", text, 1, 2, 2)).ShouldBe([new("s", text)]);
 
-        warnings.Count.ShouldBe(count);
+        history.Warnings.Count.ShouldBe(count);
     }
 
     [Theory]
@@ -119,13 +106,12 @@ public sealed class JsonSettingTests
     [InlineData("{\"On\": true}", "{\"0\": 3}", 0)]
     public void A_document_warns_only_if_it_changes_between_object_and_array(string before, string after, int count)
     {
-        var names = new SettingNames(JsonSettings.AsSections);
-        HashSet<string> warnings = [];
-        names.Read([new StoreEntry("s", before, 1, 1, 1)], prefixBytes: 0, warnings);
+        var history = new SettingsHistory(JsonSettings.AsSections);
+        history.Put(new StoreEntry("s", before, 1, 1, 1));
 
-        names.Read([new StoreEntry("s", after, 1, 2, 2)], prefixBytes: 0, warnings).ShouldBe([new("s:0", "3")]);
+        history.Put(new StoreEntry("s", after, 1, 2, 2)).ShouldBe([new("s:0", "3")]);
 
-        warnings.Count.ShouldBe(count);
+        history.Warnings.Count.ShouldBe(count);
     }
 
     [Fact]
@@ -140,7 +126,7 @@ public sealed class JsonSettingTests
             foreach (var (old, next) in values.SelectMany(_ => values, (old, next) => (old, next)))
             {
                 if (documents.Contains(old) && bracketed.Contains(next)) continue;
-                var running = new SettingNames(json);
+                var running = new SettingsHistory(json);
                 Read(running, old);
 
                 Read(running, next).ShouldBe(Read(new(json), next), $"{next} over {old}");
@@ -168,8 +154,8 @@ public sealed class JsonSettingTests
         (await Should.ThrowAsync<InvalidOperationException>(starting)).Message.ShouldContain("'settings/Pair' is not a JSON object");
     }
 
-    private static List<KeyValuePair<string, string?>> Read(SettingNames names, Bytes value) =>
-        [.. names.Read([new StoreEntry("s", value, 1, 2, 2)], prefixBytes: 0, new HashSet<string>())];
+    private static List<KeyValuePair<string, string?>> Read(SettingsHistory history, Bytes value) =>
+        history.Put(new StoreEntry("s", value, 1, 2, 2));
 
     private static List<KeyValuePair<string, string?>>? ReadAsFile(string text)
     {

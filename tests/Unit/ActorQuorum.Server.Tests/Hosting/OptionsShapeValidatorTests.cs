@@ -1,5 +1,4 @@
 using ActorQuorum.Hosting.LiveSettings;
-using ActorQuorum.LiveSettings;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -98,10 +97,9 @@ public sealed class OptionsShapeValidatorTests
 
     private static (OptionsShapeValidator Shape, IConfiguration Merged) Read(string key, string value, JsonSettings json)
     {
-        var names = new SettingNames(json);
-        var settings = names.Read([new StoreEntry(key, value, 1, 1, 1)], prefixBytes: 0, new HashSet<string>());
-        var merged = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
-        return (new(settings, names, merged), merged);
+        var settings = new SettingsHistory(json);
+        var merged = new ConfigurationBuilder().AddInMemoryCollection(settings.Put(new StoreEntry(key, value, 1, 1, 1))).Build();
+        return (new(settings.Current, merged), merged);
     }
 
     private sealed record Route(string Path, int? Max, List<int> Ports, Route? Next = null);

@@ -122,7 +122,7 @@ public sealed class SettingsTests
         app.Configuration.GetSection("List").Get<int[]>().ShouldBe([4, 5]);
         (app.Configuration["List"], app.Configuration["Address"], app.Configuration["title"]).ShouldBe(("[4, 5]", "[::1]:80", "old"));
         string.Join('\n', log.Warnings)
-            .ShouldMatch("^.*hides.*\n.*Half.*not a JSON object.*\n.*Broken.*not a JSON object.*\n.*too many values.*$");
+            .ShouldMatch("^.*Broken.*not a JSON object.*\n.*Half.*not a JSON object.*\n.*hides.*\n.*too many values.*$");
     }
 
     [Fact]
