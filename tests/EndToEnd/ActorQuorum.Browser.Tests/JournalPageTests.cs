@@ -38,4 +38,23 @@ public sealed class JournalPageTests(Browser browser)
         Task ShouldListAsync(IEnumerable<string> positions) =>
             Assertions.Expect(page.Locator("td:first-child")).ToHaveTextAsync(positions, new() { Timeout = 60_000 });
     }
+
+    /// <summary>The page's first read of 64 index keys ends inside the large write, whose key order is not its offset order.</summary>
+    [SkippableFact]
+    public async Task Paging_lists_every_event_although_a_read_of_the_index_ends_inside_a_revision()
+    {
+        await using var cluster = await WebCluster.StartAsync(1);
+        var store = cluster.Nodes.First().Store;
+        await TestEvents.StoreAsync(store, [.. Enumerable.Range(0, 50).Select(i => TestEvents.Record($"{99 - i}", 1, null, "a"))]);
+        for (var number = 1; number <= 62; number++) await TestEvents.StoreAsync(store, TestEvents.Record("single", number, null, "b"));
+        var offsets = await new JournalQueries(store, TestEvents.Keys, isLive: false).ByTagAsync(null, 0).SelectMany(found => found)
+            .Select(found => $"{found.Offset}").Reverse().ToArrayAsync();
+        var page = await browser.OpenAsync(cluster.GetPageUrl("n1", "journal"));
+
+        foreach (var shown in offsets.Chunk(30))
+        {
+            await Assertions.Expect(page.Locator("tr:has(details) > td:first-child")).ToHaveTextAsync(shown, new() { Timeout = 60_000 });
+            if (shown.Length == 30) await page.GetByRole(AriaRole.Button, new() { Name = "Older", Exact = true }).ClickAsync();
+        }
+    }
 }

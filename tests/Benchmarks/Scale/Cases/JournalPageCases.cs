@@ -16,7 +16,7 @@ internal static class JournalPageCases
 {
     private const int Events = 2000;
     private const int PageSize = 30;
-    private const int SpareEntries = 1024;
+    private const int FirstIndexKeys = 64;
     private static readonly PersistenceKeys s_keys = new(PersistenceKeys.DefaultPrefix);
 
     public static ScaleCase[] All { get; } =
@@ -60,18 +60,26 @@ internal static class JournalPageCases
         await ReadAsync(trial, new() { Key = s_keys.Head(id) });
         var start = await FindStartAsync(trial, number => s_keys.Record(id, number), end: trial.Size + 1);
         var records = await ReadAsync(trial, new(Select(s_keys.Key('e', id.Span), PageSize + 2)) { Key = start, KeysOnly = true });
-        await ReadRecordsAsync(trial, records.Reverse().Select(record => record.Key));
+        Check(await ReadRecordsAsync(trial, records.Reverse().Select(record => record.Key)), PageSize);
     }
 
     private static async Task ReadOfIndexAsync(Trial trial, ByteString index)
     {
         var start = await FindStartAsync(trial, epoch => PersistenceKeys.IndexEpoch(index, (int)epoch), end: 1L << 31);
-        var keys = await ReadAsync(trial, new(Select(index, PageSize + SpareEntries))
+        for (var limit = FirstIndexKeys; ; limit *= 4)
         {
-            Key = start, SortTarget = SortTarget.Create, SortOrder = SortOrder.Descend,
-        });
-        var entries = keys.SelectMany(key => SharedIndexEntry.Read(index, key)).OrderByDescending(entry => entry.LastOffset);
-        await ReadRecordsAsync(trial, entries.Select(entry => s_keys.Record(entry.Id, entry.LastSequenceNr)));
+            var keys = await ReadAsync(trial, new(Select(index, limit))
+            {
+                Key = start, SortTarget = SortTarget.Create, SortOrder = SortOrder.Descend,
+            });
+            var isTruncated = keys.Count == limit;
+            var entries = keys.Where(key => !isTruncated || key.CreateRevision > keys[^1].CreateRevision)
+                .SelectMany(key => SharedIndexEntry.Read(index, key)).OrderByDescending(entry => entry.LastOffset);
+            var records = await ReadRecordsAsync(trial, entries.Select(entry => s_keys.Record(entry.Id, entry.LastSequenceNr)));
+            if (records < PageSize && isTruncated) continue;
+            Check(records, PageSize);
+            return;
+        }
     }
 
     /// <summary>Finds the last number that leaves a page of keys before the end, with one transaction for each base-32 digit.</summary>
@@ -89,11 +97,11 @@ internal static class JournalPageCases
         return toKey(start);
     }
 
-    private static async Task ReadRecordsAsync(Trial trial, IEnumerable<ByteString> keys)
+    private static async Task<int> ReadRecordsAsync(Trial trial, IEnumerable<ByteString> keys)
     {
         var records = 0;
         foreach (var key in keys.Take(PageSize)) records += (await ReadAsync(trial, new() { Key = key })).Count;
-        Check(records, PageSize);
+        return records;
     }
 
     private static RangeRequest Select(ByteString prefix, int limit) =>

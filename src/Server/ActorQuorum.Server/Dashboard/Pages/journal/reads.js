@@ -12,8 +12,8 @@ import {chunkedBytes, decodeEntries, decodeRecord, fromNumber, openValue, takeNa
 export const journalRoot = 'akka-persistence/';
 export const pageSize = 30;
 
-// A page can begin and end inside a revision, and each has up to 512 entries.
-const spareEntries = 1024;
+// This many index keys nearly always fill a page, because the up to 512 records of one revision normally share 32 keys.
+const firstIndexKeys = 64;
 const pageBytes = 1 << 20;
 
 /**
@@ -103,16 +103,25 @@ export async function readOfId(root, name, before, signal) {
  */
 export async function readOfTag(root, tag, before, signal) {
   const [index, epoch] = [tag ? `${root}t${tag.name}` : `${root}a`, before ? before.position >> 32n : 1n << 31n];
-  const entries = await readRange(await findStart(index, 4, epoch, signal), index + fromNumber(epoch + 1n, 4), {
-    sort_target: 'CREATE', sort_order: 'DESCEND', limit: pageSize + spareEntries, max_create_revision: before?.revision.toString(),
-  }, signal);
-  const records = entries.flatMap(({key, value, created}) => decodeEntries(key.slice(index.length), value, created))
-    .sort((left, right) => Number(right.offset - left.offset));
+  const [start, end] = [await findStart(index, 4, epoch, signal), index + fromNumber(epoch + 1n, 4)];
+  for (let limit = firstIndexKeys; ; limit *= 4) {
+    const entries = await readRange(
+      start, end, {sort_target: 'CREATE', sort_order: 'DESCEND', limit, max_create_revision: before?.revision.toString()}, signal);
 
-  // The last record that ends at or after the place can begin before it.
-  const first = before ? Math.max(0, records.findLastIndex(({offset}) => offset >= before.position)) : 0;
-  return await readEvents(root, records.slice(first), found =>
-    (!before || found.position < before.position) && (!tag || found.event?.tags.includes(tag.text) !== false), signal);
+    // The keys of one revision are not in the order of their offsets, so a revision that the limit may have split cannot be used.
+    const isTruncated = entries.length === limit;
+    const records = entries.filter(({created}) => !isTruncated || created > entries[limit - 1].created)
+      .flatMap(({key, value, created}) => decodeEntries(key.slice(index.length), value, created))
+      .sort((left, right) => Number(right.offset - left.offset));
+
+    // The last record that ends at or after the place can begin before it.
+    const first = before ? Math.max(0, records.findLastIndex(({offset}) => offset >= before.position)) : 0;
+    const page = await readEvents(root, records.slice(first), found =>
+      (!before || found.position < before.position) && (!tag || found.event?.tags.includes(tag.text) !== false), signal);
+
+    // A short page tells the user that there are no older events, so it needs all keys of the range.
+    if (page.length === pageSize || !isTruncated) return page;
+  }
 }
 
 /**
