@@ -178,6 +178,8 @@ internal sealed record ProjectionRegistration(JournalClusterClient Cluster, stri
     /// <summary>Whether the projection is registered for another query than the one with this tag.</summary>
     public bool HasOtherQueryThan(string? tag) => HasQuery && Subscription.Tag != tag;
 
+    public bool HasSameValueAs(ProjectionRegistration other) => Encode().AsSpan().SequenceEqual(other.Encode());
+
     public static Task<ProjectionRegistration> ReadAsync(JournalClusterClient cluster, string name, CancellationToken cancellationToken) =>
         ReadAsync(cluster, new(cluster.UnqueuedStore), name, cancellationToken);
 
@@ -281,9 +283,8 @@ internal sealed record ProjectionRegistration(JournalClusterClient Cluster, stri
     /// </summary>
     public async Task<bool> TryReplaceAsync(ProjectionRegistration updated, CancellationToken cancellationToken)
     {
-        var value = updated.Encode();
-        if (value.AsSpan().SequenceEqual(Encode())) return true;
-        return await Cluster.ChangeAsync(new UpdateSlotStep(Keys.Name, ModifiedAt, value), cancellationToken).AnyContext() switch
+        if (HasSameValueAs(updated)) return true;
+        return await Cluster.ChangeAsync(new UpdateSlotStep(Keys.Name, ModifiedAt, updated.Encode()), cancellationToken).AnyContext() switch
         {
             ChangeResult.TooManySlots => throw new QuorumException(
                 QuorumError.Refused, $"a journal can have at most {ProjectionSlot.MaxPerJournal} projections. Reuse a removed one's name"),

@@ -17,7 +17,11 @@ namespace ActorQuorum.Journals.Slicing;
 /// </remarks>
 internal sealed class JournalClusterClient
 {
+    private static readonly TimeSpan s_sharedVerificationAge = TimeSpan.FromMilliseconds(250);
+
     private readonly JournalRouter _router;
+    private Task<SliceAssignment?>? _verification;
+    private MonotonicTimestamp _verificationStartedAt;
 
     /// <summary>Creates the client. It connects on first use.</summary>
     /// <param name="router">The journal and its connections.</param>
@@ -76,6 +80,18 @@ internal sealed class JournalClusterClient
         var store = GetStore(isUrgent);
         var assignment = HasMap ? VerifiedAssignment ?? await _router.VerifyAsync(this, cancellationToken, store).AnyContext() : null;
         return assignment?.Version > topology.Version ? throw new StaleRouteException() : new(_router, this, store, assignment);
+    }
+
+    /// <summary>
+    /// Verifies the cluster for a periodic poll. All polls within a quarter of a second share one read unless it has failed, so the number
+    /// of reads does not depend on the number of projections. Callers that race here merely send one read each.
+    /// </summary>
+    public Task<SliceAssignment?> VerifySharedAsync()
+    {
+        if (_verificationStartedAt.IsWithin(s_sharedVerificationAge) && _verification is { IsFaulted: false } recent) return recent;
+        _verification = _router.VerifyAsync(this, CancellationToken.None);
+        _verificationStartedAt.SetToNow();
+        return _verification;
     }
 
     /// <summary>Whether this cluster is known to have received all records of the ID's slice from its former owners.</summary>

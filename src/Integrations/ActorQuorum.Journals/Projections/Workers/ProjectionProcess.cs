@@ -263,6 +263,7 @@ internal sealed class ProjectionProcess
         using var timeout = new CancellationTokenSource(_projection.Store.Leases.LeaveTimeout, Scheduler.Time);
         coordination = await coordination.ReadAgainAsync(timeout.Token).AnyContext();
         await coordination.TryClaimAsync(new(_id, [], problem) { HandlesErasures = HandlesErasures }, lease, timeout.Token).AnyContext();
+        coordination = await coordination.ReadAgainAsync(timeout.Token).AnyContext();
         foreach (var poller in Status.Pollers) poller.Poll(coordination, isReporter: true, timeout.Token);
         await Task.WhenAll(Status.Pollers.Select(poller => poller.CurrentPoll)).WaitAsync(timeout.Token).AnyContext();
     }

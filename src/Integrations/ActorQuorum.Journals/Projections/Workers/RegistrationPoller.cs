@@ -58,8 +58,7 @@ internal sealed class RegistrationPoller(ProjectionSettings projection, int clus
             // A replica with another query must not report, because it would overwrite the registered query.
             isReporter &= !registration.HasOtherQueryThan(projection.Tag);
             if (isReporter && registration.HasResumeRequest) await ExecuteResumeRequestAsync(coordination, stop).AnyContext();
-            else if (isReporter || !registration.Exists)
-                await ReportAsync(registration, await coordination.ReadAgainAsync(stop).AnyContext(), stop).AnyContext();
+            else if (isReporter || !registration.Exists) await ReportAsync(registration, coordination, stop).AnyContext();
             Problem = null;
         }
         catch (Exception e) when (e is QuorumException or InvalidDataException or DbException or IOException)
@@ -79,7 +78,9 @@ internal sealed class RegistrationPoller(ProjectionSettings projection, int clus
     {
         var startedAt = Scheduler.Time.GetTimestamp();
         var cluster = projection.Journal.Topology!.Clusters[clusterIndex];
-        await projection.Journal.VerifyAsync(cluster, stop).AnyContext();
+
+        // The first read decides whether the workers may start, so it does not rely on an earlier verification.
+        await (Latest is null ? projection.Journal.VerifyAsync(cluster, stop) : cluster.VerifySharedAsync().WaitAsync(stop)).AnyContext();
         var registration = await ProjectionRegistration.ReadAsync(cluster, projection.Name, stop).AnyContext();
         Volatile.Write(ref _readAt, startedAt);
 
@@ -96,12 +97,29 @@ internal sealed class RegistrationPoller(ProjectionSettings projection, int clus
 
     /// <summary>
     /// Writes the position and status to the registration, which tells the cluster which deleted events to retain.
-    /// <paramref name="coordination"/> (the projection's offsets and claims) must have been read after <paramref name="registration"/>.
-    /// Otherwise it could hold a position from before an operator's rewind, and reporting that would free events that are needed again.
+    /// <paramref name="coordination"/> (the projection's offsets and claims) only shows whether there is anything to write. What is written
+    /// must have been read after <paramref name="registration"/>. Otherwise it could be a position from before an operator's rewind, and
+    /// reporting that would free events that are needed again.
     /// </summary>
     private async Task ReportAsync(ProjectionRegistration registration, ProjectionCoordination coordination, CancellationToken stop)
     {
         if (!coordination.Owns(registration)) return;
+        if (!registration.HasSameValueAs(await CreateReportAsync(registration, coordination, stop).AnyContext()))
+        {
+            coordination = await coordination.ReadAgainAsync(stop).AnyContext();
+            if (!coordination.Owns(registration)) return;
+            await registration.TryReplaceAsync(await CreateReportAsync(registration, coordination, stop).AnyContext(), stop).AnyContext();
+        }
+
+        if (!registration.Exists || registration.Counters.KeptBytes > 0)
+            await RetainedEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
+        if (!_hasDeletedHashes) await ErasureBarrier.DeleteStoredHashesAsync(registration.Cluster, stop).AnyContext();
+        _hasDeletedHashes = true;
+    }
+
+    private async Task<ProjectionRegistration> CreateReportAsync(
+        ProjectionRegistration registration, ProjectionCoordination coordination, CancellationToken stop)
+    {
         var handledOffsets = coordination.ReadHandledOffsets(clusterIndex);
         var updated = registration with
         {
@@ -125,11 +143,7 @@ internal sealed class RegistrationPoller(ProjectionSettings projection, int clus
         var isNew = !registration.Exists && handledOffsets.TrueForAll(slices => slices.Offset == 0);
         if (isNew && !projection.AcceptsDeletedEvents && await DeletedEvents.ExistAsync(registration.Cluster, stop).AnyContext())
             updated = updated with { Defects = ReadModelDefects.LacksDeletedEvents };
-        await registration.TryReplaceAsync(updated, stop).AnyContext();
-        if (!registration.Exists || registration.Counters.KeptBytes > 0)
-            await RetainedEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
-        if (!_hasDeletedHashes) await ErasureBarrier.DeleteStoredHashesAsync(registration.Cluster, stop).AnyContext();
-        _hasDeletedHashes = true;
+        return updated;
     }
 
     /// <summary>Adds what the application's code declares. The registered query is this replica's, or not known yet.</summary>
