@@ -1,3 +1,4 @@
+using ActorQuorum.Cli.Certificates;
 using ActorQuorum.Cli.Clusters;
 
 namespace ActorQuorum.Benchmarks.Harness;
@@ -12,11 +13,12 @@ internal sealed class QuorumProcesses : ThreeProcesses
     /// <param name="settings">Settings that override the defaults on each node.</param>
     /// <param name="nodes">One or three.</param>
     /// <param name="portOffset">Lets several clusters run at once.</param>
-    public QuorumProcesses(string settings = "", int nodes = 3, int portOffset = 0)
+    /// <param name="tls">Whether clients and peers use mutual TLS.</param>
+    public QuorumProcesses(string settings = "", int nodes = 3, int portOffset = 0, bool tls = false)
     {
         _settings = settings;
         _files = new ClusterFiles(Files.Path);
-        Endpoints = [.. _files.GetOrCreateMembers(nodes, BasePort + portOffset).Select(member => member.ClientAddress)];
+        Endpoints = [.. _files.GetOrCreateMembers(nodes, BasePort + portOffset, tls).Select(member => member.ClientAddress)];
         for (var i = 1; i <= nodes; i++) File.AppendAllText(_files.GetConfigPath($"n{i}"), settings);
     }
 
@@ -28,6 +30,8 @@ internal sealed class QuorumProcesses : ThreeProcesses
     public override string Name => "ActorQuorum";
 
     public override string[] Endpoints { get; }
+
+    public override CertificatePaths? Certificates => _files.Certificates;
 
     public static (string Peer, string Client) Fourth { get; } = ($"127.0.0.1:{BasePort + 4714}", $"127.0.0.1:{BasePort + 4}");
 

@@ -1,6 +1,9 @@
 using System.Diagnostics;
+using ActorQuorum.Cli.Certificates;
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Clusters;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 
@@ -18,6 +21,16 @@ internal abstract class ThreeProcesses : IDisposable
     public abstract string Name { get; }
 
     public abstract string[] Endpoints { get; }
+
+    /// <summary>The files for mutual TLS on the client ports, or null for plaintext.</summary>
+    public virtual CertificatePaths? Certificates => null;
+
+    public string? ClientCertificateFile => Certificates?.GetCertificatePath(CertificatePaths.GetUserFileName(ClusterFiles.User));
+
+    public string? ClientKeyFile => Certificates?.GetKeyPath(CertificatePaths.GetUserFileName(ClusterFiles.User));
+
+    public TlsClient? Tls =>
+        field ??= TlsClient.Read(Certificates?.Authority, ClientCertificateFile, ClientKeyFile, TlsSettingNames.Default);
 
     public IReadOnlyList<ChildProcess?> Processes => _processes;
 
@@ -62,7 +75,7 @@ internal abstract class ThreeProcesses : IDisposable
             {
                 try
                 {
-                    using var client = new Endpoint(Endpoints[i]);
+                    using var client = new Endpoint(Endpoints[i], tls: Tls);
                     var status = await client.CallAsync((node, options) => node.Maintenance.StatusAsync(new(), options), CallTimeout);
                     if (status.Leader != 0 && status.Leader == status.Header.MemberId) return i;
                 }
@@ -90,14 +103,14 @@ internal abstract class ThreeProcesses : IDisposable
 
     protected abstract ChildProcess Launch(int index);
 
-    private static async Task WaitForAsync(string address, Func<Endpoint, Task> request)
+    private async Task WaitForAsync(string address, Func<Endpoint, Task> request)
     {
         var deadline = DateTime.UtcNow + StartTimeout;
         while (true)
         {
             try
             {
-                using var endpoint = new Endpoint(address);
+                using var endpoint = new Endpoint(address, tls: Tls);
                 await request(endpoint);
                 return;
             }

@@ -21,6 +21,7 @@ internal sealed class ScaleBenchmark(string[] options)
     [
         .. KeyCases.All, .. WatchCases.All, .. LeaseCases.All, .. LockCases.All, .. UserCases.All, .. NeighborCases.All, .. CopyCases.All,
         .. ProcessorCases.All, .. JournalCases.All, .. CommandCases.All, .. PageCases.All, .. JournalPageCases.All, .. ElectionCases.All,
+        .. DeploymentCases.All,
     ];
 
     /// <summary>etcd cannot be embedded in .NET, so an embedded node's row reuses the results of the client on etcd.</summary>
@@ -115,10 +116,10 @@ internal sealed class ScaleBenchmark(string[] options)
     {
         var etcdRun = (scaleCase, Via: via == Via.Embedded ? Via.Client : via, round);
         await using var etcd = scaleCase.RunsOnEtcd && !options.Contains("no-etcd") && !_onEtcd.ContainsKey(etcdRun)
-            ? new Target(Aq, etcdRun.Via, new EtcdProcesses(nodes: 1))
+            ? new Target(Aq, etcdRun.Via, new EtcdProcesses(scaleCase.Nodes, scaleCase.UsesTls))
             : null;
-        await using var large = CreateTarget(via, portOffset: 20);
-        await using var usual = CreateTarget(via, portOffset: 0);
+        await using var large = CreateTarget(scaleCase, via, portOffset: 20);
+        await using var usual = CreateTarget(scaleCase, via, portOffset: 0);
 
         // A start mostly waits for the election, so the nodes start together.
         await Task.WhenAll(usual.StartAsync(), large.StartAsync(), etcd?.StartAsync() ?? Task.CompletedTask);
@@ -128,8 +129,8 @@ internal sealed class ScaleBenchmark(string[] options)
         return new(atUsualSize, atLargeSize, _onEtcd.GetValueOrDefault(etcdRun));
     }
 
-    private Target CreateTarget(Via via, int portOffset) =>
-        new(Aq, via, via == Via.Embedded ? null : new QuorumProcesses(nodes: 1, portOffset: portOffset) { Program = Aq });
+    private Target CreateTarget(ScaleCase scaleCase, Via via, int portOffset) => new(
+        Aq, via, via == Via.Embedded ? null : new QuorumProcesses("", scaleCase.Nodes, portOffset, scaleCase.UsesTls) { Program = Aq });
 
     private sealed record Outcome(ItemCost? Cost, string? Failure);
 

@@ -35,4 +35,10 @@ internal sealed record ScaleCase(string Name, int Size, Via Interfaces, Func<Tri
 {
     /// <summary>Whether etcd has the feature.</summary>
     public bool RunsOnEtcd { get; init; } = true;
+
+    /// <summary>Whether the node requires mutual TLS. Only <see cref="Via.Client"/> and <see cref="Via.Grpc"/> support that.</summary>
+    public bool UsesTls { get; init; }
+
+    /// <summary>One, or three for a case that calls a follower. The server's columns are then those of that follower.</summary>
+    public int Nodes { get; init; } = 1;
 }

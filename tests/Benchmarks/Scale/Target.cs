@@ -1,15 +1,18 @@
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Client;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Benchmarks.Scale;
 
-/// <summary>A new single-node cluster with a disk, on which trials run.</summary>
+/// <summary>A new cluster with disks, on which trials run. They call its only node, or a follower if it has three nodes.</summary>
 /// <param name="aq">The path of the command that the trials call.</param>
 /// <param name="via">The interface through which the trials call the node.</param>
-/// <param name="server">The process of ActorQuorum or etcd, which the target owns. Null for an embedded node.</param>
+/// <param name="server">The processes of ActorQuorum or etcd, which the target owns. Null for an embedded node.</param>
 internal sealed class Target(string aq, Via via, ThreeProcesses? server) : IAsyncDisposable
 {
+    private int _nodeIndex;
+
     public string Aq => aq;
 
     public Via Via => via;
@@ -26,10 +29,12 @@ internal sealed class Target(string aq, Via via, ThreeProcesses? server) : IAsyn
 
     public QuorumStore Store => Node?.Store ?? Client!.Store;
 
-    public string Address => server!.Endpoints[0];
+    public string Address => server!.Endpoints[_nodeIndex];
+
+    public TlsClient? Tls => server?.Tls;
 
     /// <summary>The process that the node runs in.</summary>
-    public int ProcessId => server?.Processes[0]!.Id ?? Environment.ProcessId;
+    public int ProcessId => server?.Processes[_nodeIndex]!.Id ?? Environment.ProcessId;
 
     public async Task StartAsync()
     {
@@ -40,7 +45,12 @@ internal sealed class Target(string aq, Via via, ThreeProcesses? server) : IAsyn
         }
 
         await server.StartAsync();
-        Client = new(Address);
+        if (server.Endpoints.Length > 1) _nodeIndex = (await server.FindLeaderAsync() + 1) % server.Endpoints.Length;
+        Client = new(new QuorumClientOptions
+        {
+            Endpoints = [Address], AuthorityFile = server.Certificates?.Authority,
+            CertificateFile = server.ClientCertificateFile, KeyFile = server.ClientKeyFile,
+        });
     }
 
     public async ValueTask DisposeAsync()

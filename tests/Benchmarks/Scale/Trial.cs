@@ -70,7 +70,7 @@ internal sealed class Trial(Target target, int size, CancellationToken timeLimit
         return resource;
     }
 
-    public Endpoint Connect(Login? login = null) => Own(new Endpoint(target.Address, login, maxResponseBytes: int.MaxValue));
+    public Endpoint Connect(Login? login = null) => Own(new Endpoint(target.Address, login, target.Tls, maxResponseBytes: int.MaxValue));
 
     /// <summary>Starts a host that uses the target's client or embedded node.</summary>
     public async Task<IHost> StartHostAsync(Action<IServiceCollection> configure)

@@ -1,6 +1,10 @@
+using System.Threading.Channels;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Locks;
+using ActorQuorum.Server.Etcd.Wire.V3Election;
 using static ActorQuorum.Benchmarks.Scale.Trial;
+using static Google.Protobuf.ByteString;
 
 namespace ActorQuorum.Benchmarks.Scale.Cases;
 
@@ -32,6 +36,12 @@ internal static class CommandCases
             var config = WriteConfig(trial);
             await trial.RunOfflineAqAsync("snapshot", "restore", await FillAndBackUpAsync(trial), "--drill", "-c", config);
             await trial.MeasureAsync(trial.Size, () => trial.RunOfflineAqAsync("solo", "--yes", "-c", config));
+        }) { RunsOnEtcd = false },
+        new("aq-recover", Keys, Via.Aq, async trial =>
+        {
+            var config = WriteConfig(trial);
+            await trial.RunOfflineAqAsync("snapshot", "restore", await FillAndBackUpAsync(trial), "--drill", "-c", config);
+            await trial.MeasureAsync(trial.Size, () => RunAndExpectAsync(trial, "n1 now forms cluster", "recover", "--yes", "-c", config));
         }) { RunsOnEtcd = false },
 
         // The server's columns are those of the mirror's source.
@@ -87,6 +97,29 @@ internal static class CommandCases
         {
             await LeaseCases.GrantWithKeysAsync(trial);
             await trial.RepeatAsync(() => trial.RunAqAsync("status"), itemsEach: 1);
+        }),
+        JournalCases.Create("aq-doctor", Events, Via.Aq, async trial =>
+        {
+            await JournalCases.FillAsync(trial, ids: trial.Size / 10);
+            await trial.MeasureAsync(1, () => RunAndExpectAsync(trial, "1 of 1 respond", "doctor", "--endpoints", trial.Target.Address));
+        }),
+        BesideLocks("aq-lock", (trial, name) => RunAndExpectAsync(
+            trial, name, "lock", name, "--endpoints", trial.Target.Address, "--", "printenv", "ACTORQUORUM_LOCK")),
+        BesideLocks("aq-elect", (trial, name) => RunUntilAsync(trial, ["elect", name, "elected"], waitFor => waitFor("elected"))),
+
+        // The size is the number of values that the leader proclaims, and an item is a value that the command prints.
+        new("aq-elect-observe", 30, Via.Aq, async trial =>
+        {
+            var (client, lease) = (new Election.ElectionClient(trial.Calls), await trial.Store.Leases.GrantAsync(TimeSpan.FromHours(1)));
+            var won = await client.CampaignAsync(new() { Name = CopyFromUtf8(trial.Name), Lease = lease });
+            await trial.MeasureAsync(trial.Size, () => RunUntilAsync(trial, ["elect", trial.Name], async waitFor =>
+            {
+                foreach (var value in trial.CreateNames(trial.Size))
+                {
+                    await client.ProclaimAsync(new() { Leader = won.Leader, Value = CopyFromUtf8(value) });
+                    await waitFor(value);
+                }
+            }));
         }),
         WithEvents("aq-journal-list", eventsPerId: 1, _ => ["journal", "list"]),
         WithEvents("aq-journal-list-table", eventsPerId: 10, _ => ["journal", "list", "-o", "table"]),
@@ -153,6 +186,35 @@ internal static class CommandCases
             await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync(getArguments(trial)));
         });
 
+    /// <summary>The size is the number of other locks that are held. An item is the whole command, which gets a free name.</summary>
+    private static ScaleCase BesideLocks(string name, Func<Trial, string, Task> run) => new(name, 100, Via.Aq, async trial =>
+    {
+        await using var locks = new QuorumLocks(trial.Store);
+        await trial.ForEachAsync(trial.CreateKeys(trial.Size), other => locks.AcquireAsync(other));
+        await trial.MeasureAsync(1, () => run(trial, $"{trial.Name}-free"));
+    });
+
+    /// <summary>Checks a command's output instead of its exit code, because <c>aq doctor</c> also fails for a slow or small disk.</summary>
+    private static async Task RunAndExpectAsync(Trial trial, string text, params string[] arguments)
+    {
+        await using var aq = new ChildProcess([trial.Target.Aq, .. arguments]);
+        await aq.WaitForExitAsync().WaitAsync(trial.Ended);
+        if (!aq.Output.Contains(text, StringComparison.Ordinal)) throw new InvalidOperationException($"expected '{text}'. {aq}");
+    }
+
+    /// <summary>Runs a command that never ends, until the work is done. The work gets a function that waits for a printed line.</summary>
+    private static async Task RunUntilAsync(Trial trial, string[] arguments, Func<Func<string, Task>, Task> work)
+    {
+        var lines = Channel.CreateUnbounded<string>();
+        await using var aq = new ChildProcess(
+            [trial.Target.Aq, .. arguments, "--endpoints", trial.Target.Address],
+            new() { OnOutput = line => lines.Writer.TryWrite(line), OnExit = _ => lines.Writer.TryComplete() });
+        await work(async expected =>
+        {
+            if (!await lines.Reader.ReadAllAsync(trial.Ended).ContainsAsync(expected)) throw new InvalidOperationException(aq.Errors);
+        });
+    }
+
     private static async Task<string> FillAndBackUpAsync(Trial trial)
     {
         await trial.FillAsync();
@@ -180,7 +242,7 @@ internal static class CommandCases
 
         /// <summary>Waits for the node with a read instead of a put, because a mirror needs an empty target.</summary>
         public Task StartEmptyAsync() => StartAsync(endpoint => endpoint.CallAsync(
-            (node, options) => node.KV.RangeAsync(new() { Key = Google.Protobuf.ByteString.CopyFromUtf8(Name) }, options),
+            (node, options) => node.KV.RangeAsync(new() { Key = CopyFromUtf8(Name) }, options),
             TimeSpan.FromSeconds(1)));
 
         protected override ChildProcess Launch(int index)

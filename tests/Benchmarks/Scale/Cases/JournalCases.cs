@@ -1,3 +1,4 @@
+using System.Data.Common;
 using ActorQuorum.AkkaHosting;
 using Akka.Actor;
 using Akka.Hosting;
@@ -5,6 +6,7 @@ using Akka.Persistence;
 using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
+using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using static ActorQuorum.Benchmarks.Scale.Trial;
@@ -86,42 +88,14 @@ internal static class JournalCases
                 await LoadSnapshotAsync(trial, system, trial.Prefix);
             }
         })),
-        Create("projection-catch-up", 1000, Via.DotNet, async trial =>
-        {
-            await FillAsync(trial, Ids);
-            var (handled, finished) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-            var measuring = new TaskCompletionSource();
-            var query = ProjectionQuery.ByTag(trial.Name);
-            var host = await StartAsync(trial, akka => akka.WithQuorumProjection(trial.Name, query, HandleAsync));
-            await trial.MeasureAsync(trial.Size, () =>
-            {
-                measuring.SetResult();
-                return finished.Task;
-            });
-            await host.StopAsync();
-
-            async Task HandleAsync(ProjectionBatch batch)
-            {
-                await measuring.Task;
-                handled += batch.Events.Count;
-                if (handled == trial.Size) finished.SetResult();
-            }
-        }),
+        Create("projection-catch-up", 1000, Via.DotNet, trial => CatchUpAsync(trial, _ => Task.CompletedTask, database: null)),
+        Create("projection-sql", 500, Via.DotNet, CatchUpIntoSqliteAsync),
 
         // The size is the number of running projections, whose tags no event has. The cost includes their polling, once a second.
-        Create("beside-projections", 10, Via.Client, async trial =>
-        {
-            var host = await StartProjectionsAsync(trial);
-            await trial.SampleAsync(trial.CreateKeys(100), key => trial.Store.PutAsync(key, key), callers: 4);
-            await host.StopAsync();
-        }),
-        Create("journal-beside-projections", 10, Via.Client, async trial =>
-        {
-            var host = await StartProjectionsAsync(trial);
-            var (system, events) = (host.Services.GetRequiredService<ActorSystem>(), trial.IsWarmUp ? 1 : 300);
-            await trial.MeasureAsync(4 * events, () => PersistAsync(trial, system, actors: 4, events));
-            await host.StopAsync();
-        }),
+        BesideProjections("beside-projections", (trial, _, items) => trial.MeasureEachAsync(
+            trial.Random.GetItems(trial.CreateKeys(100), items), key => trial.Store.PutAsync(key, key), callers: 4)),
+        BesideProjections("journal-beside-projections", (trial, system, items) =>
+            trial.MeasureAsync(items, () => PersistAsync(trial, system, actors: 4, items / 4))),
 
         // The size is the number of registered projections.
         Create("aq-journal-projections", 10, Via.Aq, async trial =>
@@ -153,6 +127,77 @@ internal static class JournalCases
             await run(trial, system);
             await host.StopAsync();
         });
+
+    /// <summary>
+    /// The projections start together, and so poll in one burst each second. The items take seconds, because a measurement that is shorter
+    /// than that period would be charged with a whole burst, or with none.
+    /// </summary>
+    private static ScaleCase BesideProjections(string name, Func<Trial, ActorSystem, int, Task> measure) =>
+        Create(name, 10, Via.Client, async trial =>
+        {
+            var host = await StartProjectionsAsync(trial);
+            var system = host.Services.GetRequiredService<ActorSystem>();
+            await JournalBenchmark.PersistAsync(system, trial.Name, 1);
+
+            // The host waits only for the registrations. The workers' start and the first reports follow within one poll.
+            if (!trial.IsWarmUp) await Task.Delay(TimeSpan.FromSeconds(1.2), trial.Ended);
+            await measure(trial, system, trial.IsWarmUp ? 4 : 4000);
+            await host.StopAsync();
+        });
+
+    private static async Task CatchUpAsync(Trial trial, Func<ProjectionBatch, Task> handle, DbDataSource? database)
+    {
+        await FillAsync(trial, Ids);
+        var (handled, finished) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var measuring = new TaskCompletionSource();
+        var query = ProjectionQuery.ByTag(trial.Name);
+        var host = await StartAsync(
+            trial, akka => akka.WithQuorumProjection(trial.Name, query, HandleAsync, options => options.Database = database));
+        await trial.MeasureAsync(trial.Size, () =>
+        {
+            measuring.SetResult();
+            return finished.Task;
+        });
+        await host.StopAsync();
+
+        async Task HandleAsync(ProjectionBatch batch)
+        {
+            await measuring.Task;
+            await handle(batch);
+            handled += batch.Events.Count;
+            if (handled == trial.Size) finished.SetResult();
+        }
+    }
+
+    /// <summary>The caller's columns include SQLite, which runs in this process.</summary>
+    private static async Task CatchUpIntoSqliteAsync(Trial trial)
+    {
+        await using var database = SqliteFactory.Instance.CreateDataSource($"Data Source={trial.Target.Files.GetPath($"{trial.Name}.db")}");
+        await ExecuteAsync("pragma journal_mode = wal");
+        await ExecuteAsync("create table events (id text, number integer, event blob)");
+        await CatchUpAsync(trial, InsertAsync, database);
+        Check((long)(await ExecuteAsync("select count(*) from events"))!, trial.Size);
+
+        async Task<object?> ExecuteAsync(string statement)
+        {
+            await using var command = database.CreateCommand(statement);
+            return await command.ExecuteScalarAsync();
+        }
+
+        static async Task InsertAsync(ProjectionBatch batch)
+        {
+            foreach (var envelope in batch.Events)
+            {
+                await using var insert = batch.DbTransaction.Connection!.CreateCommand();
+                insert.Transaction = batch.DbTransaction;
+                insert.CommandText = "insert into events values ($id, $number, $event)";
+                insert.Parameters.Add(new SqliteParameter("$id", envelope.PersistenceId));
+                insert.Parameters.Add(new SqliteParameter("$number", envelope.SequenceNr));
+                insert.Parameters.Add(new SqliteParameter("$event", envelope.Event));
+                await insert.ExecuteNonQueryAsync();
+            }
+        }
+    }
 
     private static Task<IHost> StartAsync(Trial trial, Action<AkkaConfigurationBuilder> configure) => trial.StartHostAsync(services =>
         services.AddAkka("bench", akka =>
