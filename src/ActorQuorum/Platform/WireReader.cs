@@ -83,15 +83,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     public ReadOnlyMemory<byte> Bytes(ReadOnlyMemory<byte> message)
     {
         var length = (int)(uint)Varint();
-        if (IsMalformed || (uint)length > (uint)(_bytes.Length - _position))
-        {
-            IsMalformed = true;
-            return default;
-        }
-
-        var found = message.Slice(_position, length);
-        _position += length;
-        return found;
+        Advance(length);
+        return IsMalformed ? default : message.Slice(_position - length, length);
     }
 
     /// <summary>Skips the current field. A newer client can send fields that this server does not know.</summary>

@@ -37,12 +37,7 @@ internal ref struct WireWriter(Span<byte> buffer)
 
     public void Bytes(int field, ReadOnlySpan<byte> value)
     {
-        if (!value.IsEmpty)
-        {
-            Length(field, value.Length);
-            value.CopyTo(_buffer[Position..]);
-            Position += value.Length;
-        }
+        if (!value.IsEmpty) value.CopyTo(Reserve(field, value.Length));
     }
 
     /// <summary>Returns the space of a bytes field, for the caller to fill.</summary>
@@ -67,9 +62,5 @@ internal ref struct WireWriter(Span<byte> buffer)
     }
 
     /// <summary>Writes fields that are already encoded.</summary>
-    public void Raw(ReadOnlySpan<byte> fields)
-    {
-        fields.CopyTo(_buffer[Position..]);
-        Position += fields.Length;
-    }
+    public void Raw(ReadOnlySpan<byte> fields) => fields.CopyTo(Reserve(fields.Length));
 }

@@ -15,13 +15,7 @@ internal sealed class DevelopmentCertificateAuthority(X509Certificate2 certifica
     public static DevelopmentCertificateAuthority Create(string name, DateTimeOffset from, DateTimeOffset until)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(CreateSubject(name), key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(
-            new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
-        request.CertificateExtensions.Add(
-            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        return new(request.CreateSelfSigned(from, until));
+        return new(CreateRequest(name, key, isAuthority: true).CreateSelfSigned(from, until));
     }
 
     /// <summary>
@@ -46,11 +40,17 @@ internal sealed class DevelopmentCertificateAuthority(X509Certificate2 certifica
 
     public void Dispose() => certificate.Dispose();
 
-    private static X500DistinguishedName CreateSubject(string commonName)
+    private static CertificateRequest CreateRequest(string commonName, ECDsa key, bool isAuthority)
     {
-        var name = new X500DistinguishedNameBuilder();
-        name.AddCommonName(commonName);
-        return name.Build();
+        var subject = new X500DistinguishedNameBuilder();
+        subject.AddCommonName(commonName);
+        var usage = isAuthority ? X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign : X509KeyUsageFlags.DigitalSignature;
+        var request = new CertificateRequest(subject.Build(), key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(isAuthority, hasPathLengthConstraint: false, 0, critical: true));
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(usage, critical: true));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        return request;
     }
 
     /// <summary>Rejects an existing certificate that must not sign others (RFC 5280 §4.2.1.3 and §4.2.1.9), or that has expired.</summary>
@@ -68,12 +68,8 @@ internal sealed class DevelopmentCertificateAuthority(X509Certificate2 certifica
     {
         RequireValidIssuer(from);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(CreateSubject(name), key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(
-            new X509BasicConstraintsExtension(certificateAuthority: false, hasPathLengthConstraint: false, 0, critical: true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
+        var request = CreateRequest(name, key, isAuthority: false);
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(purposes, critical: false));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         if (certificate.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault() is { } issuerKey)
             request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(issuerKey));
         if (hosts is not null) request.CertificateExtensions.Add(hosts);

@@ -61,8 +61,7 @@ internal sealed class PortTls : IDisposable
             $"{failure.TrimEnd('.')}. The previously loaded files stay in use, but only until the next start.",
             "Put a complete and usable file there. The node loads it without a restart."))
         .Concat(_loaded.Faults)
-        .Concat(FindHandshakeFault())
-        .Concat(FindNotYetValidFault());
+        .Concat(FindCertificateFaults());
 
     /// <summary>Starts the periodic checks.</summary>
     public void Start() => _timer = _time.CreateTimer(state => _ = CheckAsync(), null, CheckPeriod, CheckPeriod);
@@ -135,14 +134,10 @@ internal sealed class PortTls : IDisposable
         return certificate;
     }
 
-    private IEnumerable<TlsFault> FindHandshakeFault()
+    private IEnumerable<TlsFault> FindCertificateFaults()
     {
-        if (_handshakeFailure is not { } failure) yield break;
-        yield return new($"{_settings.Certificate.Name} fails a TLS handshake ({failure}).", HandshakeRemedy);
-    }
-
-    private IEnumerable<TlsFault> FindNotYetValidFault()
-    {
+        if (_handshakeFailure is { } failure)
+            yield return new($"{_settings.Certificate.Name} fails a TLS handshake ({failure}).", HandshakeRemedy);
         var context = _loaded.Certificate;
         DateTimeOffset start = context.IntermediateCertificates.Append(context.TargetCertificate).Max(link => link.NotBefore);
         if (start <= _time.GetUtcNow()) yield break;

@@ -1,3 +1,4 @@
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Tls;
 
@@ -42,7 +43,7 @@ internal sealed class SavedRevocations(string path)
             File.Move($"{path}.tmp", path, overwrite: true);
             _saved = loaded;
         }
-        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        catch (Exception cause) when (cause.IsIOError)
         {
             // The file is not essential, and the next periodic check retries.
         }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Platform.ChildProcesses;
 
@@ -80,7 +81,7 @@ internal sealed partial record ProcessEntry(int Id, int Parent, int Session, lon
                 text.Append(Encoding.Latin1.GetString(buffer[..count]));
             return text.ToString();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             return "";
         }

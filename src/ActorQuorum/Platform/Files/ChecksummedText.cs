@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using System.Text;
 
 namespace ActorQuorum.Platform.Files;
@@ -22,9 +23,13 @@ internal static class ChecksummedText
     }
 
     /// <summary>Returns the hexadecimal number after a label, or null if the line is malformed.</summary>
-    public static ulong? ParseHex(string line, string label) =>
+    public static ulong? ParseHex(string line, string label) => ParseNumber<ulong>(line, label, NumberStyles.AllowHexSpecifier);
+
+    /// <summary>Returns the number after a label, or null if the line is malformed. By default, it accepts only decimal digits.</summary>
+    public static T? ParseNumber<T>(string line, string label, NumberStyles style = NumberStyles.None)
+        where T : struct, INumber<T> =>
         line.StartsWith(label, StringComparison.Ordinal)
-        && ulong.TryParse(line.AsSpan(label.Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)
+        && T.TryParse(line.AsSpan(label.Length), style, CultureInfo.InvariantCulture, out var number)
             ? number
             : null;
 }

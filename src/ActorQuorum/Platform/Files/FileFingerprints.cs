@@ -26,7 +26,7 @@ internal sealed class FileFingerprints(IFileSystem files)
             if (!isKnown && !head.IsEmpty) _heads[path] = (crc, head.Length);
             return isKnown && known.Crc != crc ? FileChange.Replaced : null;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             return e is FileNotFoundException or DirectoryNotFoundException ? FileChange.Missing : null;
         }

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace ActorQuorum.Platform.Files;
 
 /// <summary>
@@ -14,20 +12,10 @@ internal static class FormatVersions
         : $"{subject} has format {version}, but this release only reads {(newest == 1 ? "format 1" : $"formats 1 to {newest}")}";
 
     /// <summary>Returns the version of a text file whose first line is a title and a number, or null if the line is malformed.</summary>
-    public static int? ReadFromText(string text, string title)
-    {
-        if (!text.StartsWith(title + ' ', StringComparison.Ordinal) || text.IndexOf('\n', title.Length) is not (> 0 and var end))
-            return null;
-        return int.TryParse(text.AsSpan()[(title.Length + 1)..end], NumberStyles.None, CultureInfo.InvariantCulture, out int version)
-            ? version
-            : null;
-    }
-
-    /// <summary>Like <see cref="ReadFromText(string, string)"/>, but rejects a version above <paramref name="newest"/>.</summary>
-    /// <exception cref="NewerFormatException">A newer version wrote the file.</exception>
+    /// <exception cref="NewerFormatException">The version is above <paramref name="newest"/>.</exception>
     public static int? ReadFromText(string text, string title, int newest, string subject, string path)
     {
-        int? version = ReadFromText(text, title);
+        int? version = ChecksummedText.ParseNumber<int>(text.Split('\n')[0], $"{title} ");
         return DescribeIfNewer(subject, version ?? 0, newest) is { } problem ? throw new NewerFormatException(path, 0, problem) : version;
     }
 }

@@ -23,7 +23,7 @@ internal static class HintFile
             var bytes = new byte[Math.Min(file.Length, maxBytes)];
             return bytes[..file.Read(0, bytes)];
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             return null;
         }
@@ -43,7 +43,7 @@ internal static class HintFile
             files.FlushDirectory(directory);
             return true;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             return false;
         }

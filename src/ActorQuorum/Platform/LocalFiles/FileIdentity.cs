@@ -69,7 +69,7 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
                 : RandomAccess.GetLength(handle) < minLength ? FileChange.Truncated
                 : null;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e.IsIOError)
         {
             return e is FileNotFoundException or DirectoryNotFoundException ? FileChange.Missing : null;
         }

@@ -12,8 +12,6 @@ internal static partial class FreeSpace
 {
     private const int Interrupted = 4;
 
-    public static long Measure(string directory) => MeasureDisk(directory).FreeBytes;
-
     public static (long FreeBytes, long SizeBytes) MeasureDisk(string directory)
     {
         if (OperatingSystem.IsWindows()) return WindowsFiles.MeasureDisk(directory);

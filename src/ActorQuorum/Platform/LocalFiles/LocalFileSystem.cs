@@ -57,7 +57,7 @@ internal sealed class LocalFileSystem : IFileSystem
 
     public void FlushDirectory(string directory) => PlatformCalls.FlushDirectory(directory);
 
-    public long GetFreeBytes(string directory) => FreeSpace.Measure(directory);
+    public long GetFreeBytes(string directory) => FreeSpace.MeasureDisk(directory).FreeBytes;
 
     public long GetSizeBytes(string directory) => FreeSpace.MeasureDisk(directory).SizeBytes;
 

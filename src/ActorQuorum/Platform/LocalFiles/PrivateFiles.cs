@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace ActorQuorum.Platform.LocalFiles;
 
 /// <summary>
@@ -35,9 +33,7 @@ internal static class PrivateFiles
         var mode = File.GetUnixFileMode(directory);
         return (mode & GroupAndOtherPermissions) == 0
             ? null
-            : string.Create(
-                CultureInfo.InvariantCulture,
-                $"Other users can access the data directory {directory} (mode {Convert.ToString((int)mode, 8)}). "
-                + $"Run: chmod -R go= '{Path.GetFullPath(directory)}'");
+            : $"Other users can access the data directory {directory} (mode {Convert.ToString((int)mode, 8)}). "
+                + $"Run: chmod -R go= '{Path.GetFullPath(directory)}'";
     }
 }

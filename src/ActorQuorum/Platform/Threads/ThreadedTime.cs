@@ -20,21 +20,18 @@ internal sealed class ThreadedTime : TimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
         dueTime == period && period > TimeSpan.Zero
-            ? new ThreadTimer(callback, state, period)
+            ? new ThreadTimer(callback, state, period).Start()
             : base.CreateTimer(callback, state, dueTime, period);
 
-    private sealed class ThreadTimer : ITimer
+    private sealed class ThreadTimer(TimerCallback callback, object? state, TimeSpan interval) : ITimer
     {
         private readonly object _gate = new();
-        private readonly TimerCallback _callback;
-        private readonly object? _state;
-        private readonly TimeSpan _period;
         private bool _isDisposed;
 
-        public ThreadTimer(TimerCallback callback, object? state, TimeSpan period)
+        public ThreadTimer Start()
         {
-            (_callback, _state, _period) = (callback, state, period);
             new Thread(Run) { IsBackground = true, Name = "actorquorum timer" }.Start();
+            return this;
         }
 
         public bool Change(TimeSpan dueTime, TimeSpan period) => throw new NotSupportedException("The period of this timer cannot change.");
@@ -57,19 +54,19 @@ internal sealed class ThreadedTime : TimeProvider
         private void Run()
         {
             var started = Instance.GetTimestamp();
-            var next = _period;
+            var next = interval;
             EventLoop? loop = null;
             while (WaitUntil(started, next))
             {
                 EventLoop.Lend();
-                _callback(_state);
+                callback(state);
 
                 // Remember the loop that the callback wakes, and move it to a dedicated thread if a blocked thread pool is not running it.
                 (loop ??= EventLoop.Woken)?.LeaveBlockedPool();
                 EventLoop.EndLending();
 
                 // Tick at a fixed rate, but skip the ticks that a busy machine missed.
-                next += _period * (1 + ((_state as ISkipsTicks)?.CountNeedlessTicks() ?? 0));
+                next += interval * (1 + ((state as ISkipsTicks)?.CountNeedlessTicks() ?? 0));
                 var now = Instance.GetElapsedTime(started);
                 if (next < now) next = now;
             }

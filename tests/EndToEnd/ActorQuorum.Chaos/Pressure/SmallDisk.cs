@@ -18,7 +18,7 @@ internal sealed class SmallDisk : IDisposable
 
     public string DataDirectory => Path.Combine(Root, "data");
 
-    public long FreeBytes => FreeSpace.Measure(Root);
+    public long FreeBytes => FreeSpace.MeasureDisk(Root).FreeBytes;
 
     /// <summary>Runs a program of the operating system.</summary>
     /// <exception cref="SetupException">The program fails.</exception>

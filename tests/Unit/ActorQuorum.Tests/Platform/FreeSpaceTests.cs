@@ -17,7 +17,7 @@ public sealed class FreeSpaceTests
     public void The_free_space_is_part_of_the_disk()
     {
         var drive = new DriveInfo(Path.GetTempPath());
-        FreeSpace.Measure(Path.GetTempPath()).ShouldBeInRange(1, drive.TotalSize);
+        FreeSpace.MeasureDisk(Path.GetTempPath()).FreeBytes.ShouldBeInRange(1, drive.TotalSize);
     }
 
     [SkippableFact]
@@ -25,7 +25,7 @@ public sealed class FreeSpaceTests
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "This test checks a Linux system call.");
         var missing = Path.Combine(Path.GetTempPath(), Guid.NewGuid().ToString());
-        Should.Throw<DriveNotFoundException>(() => FreeSpace.Measure(missing));
+        Should.Throw<DriveNotFoundException>(() => FreeSpace.MeasureDisk(missing).FreeBytes);
     }
 
     /// <summary>Lays the numbers out as C does: f_bsize, f_frsize, f_blocks, f_bfree and f_bavail.</summary>
