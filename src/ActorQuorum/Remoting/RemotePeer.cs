@@ -13,9 +13,7 @@ namespace ActorQuorum.Remoting;
 /// </summary>
 internal sealed class RemotePeer
 {
-    private readonly RemoteReceiver _election;
-    private readonly RemoteReceiver _snapshots;
-    private readonly RemoteReceiver _node;
+    private readonly Dictionary<string, RemoteReceiver> _receivers;
     private readonly PeerOptions _self;
     private volatile Headers _headers;
 
@@ -30,9 +28,8 @@ internal sealed class RemotePeer
 
         // These references do not contain the uid of a process, so they stay valid when the member restarts.
         var user = new RootActorPath(Address) / "user";
-        _election = new(system.Provider.ResolveActorRef((user / PeerRouting.Election).ToString()));
-        _snapshots = new(system.Provider.ResolveActorRef((user / PeerRouting.Snapshots).ToString()));
-        _node = new(system.Provider.ResolveActorRef((user / PeerRouting.Node).ToString()));
+        _receivers = PeerRouting.Receivers.ToDictionary(
+            name => name, name => new RemoteReceiver(system.Provider.ResolveActorRef((user / name).ToString())));
         _headers = new(self.CreateHeader(id));
         Lane = new(Address, Traffic);
         IsThisNode = Address.Equals(system.Provider.DefaultAddress);
@@ -84,16 +81,10 @@ internal sealed class RemotePeer
 
     public void Tell(PeerMessage message)
     {
-        var receiver = PeerRouting.ActorFor(message) switch
-        {
-            PeerRouting.Election => _election,
-            PeerRouting.Snapshots => _snapshots,
-            _ => _node,
-        };
         var headers = _headers;
         if (headers.LastAuthPosition != _self.GetLastAuthPosition()) _headers = headers = new(_self.CreateHeader(Id));
         var header = PeerRouting.IncludesContact(message) ? headers.Full : headers.Short;
-        Lane.Send(receiver, header, message);
+        Lane.Send(_receivers[PeerRouting.ActorFor(message)], header, message);
     }
 
     /// <summary>A header, encoded with and without the sender's name and address.</summary>

@@ -28,8 +28,8 @@ internal static class BatchEncoding
     /// </summary>
     public static int GetSize(AppendEntries append)
     {
-        var size = SizeOf(append.Group) + SizeOf(append.Term) + SizeOf(append.PreviousIndex) + SizeOf(append.PreviousTerm)
-            + SizeOf(append.CommitIndex) + SizeOf(append.Session) + (append.Founding == 0 ? 0L : 1 + sizeof(ulong));
+        long size = SizeOf(append.Group) + SizeOf(append.Term) + SizeOf(append.PreviousIndex) + SizeOf(append.PreviousTerm)
+            + SizeOf(append.CommitIndex) + SizeOf(append.Session) + FixedSizeOf(append.Founding);
         foreach (var entry in append.Entries) size += LengthFieldSize(GetSize(entry));
         return checked((int)size);
     }
@@ -192,7 +192,9 @@ internal static class BatchEncoding
 
     private static int GetSize(Entry entry) => SizeOf(entry.Index) + SizeOf(entry.Term) + SizeOf((long)entry.Kind) + SizeOf(entry.Payload);
 
-    private static int SizeOf(long number) => NumberFieldSize((ulong)number);
+    public static int SizeOf(long number) => NumberFieldSize((ulong)number);
+
+    public static int FixedSizeOf(ulong number) => number == 0 ? 0 : 1 + sizeof(ulong);
 
     private static int SizeOf(ReadOnlyMemory<byte> bytes) => bytes.IsEmpty ? 0 : (int)LengthFieldSize(bytes.Length);
 

@@ -140,8 +140,7 @@ internal static partial class MessageEncoding
 
     private static VotingMember FromWire(Wire.Contact m)
     {
-        var member = new VotingMember(
-            new MemberId(m.Id), m.Name, m.Host, (int)Math.Min(m.Port, int.MaxValue), (long)Math.Min(m.BirthMs, long.MaxValue));
+        var member = new VotingMember(new MemberId(m.Id), m.Name, m.Host, int.CreateSaturating(m.Port), long.CreateSaturating(m.BirthMs));
         return PeerContact.Validate(member) is { } error
             ? throw new MalformedMessageException($"it contains an invalid member: {error}")
             : member;

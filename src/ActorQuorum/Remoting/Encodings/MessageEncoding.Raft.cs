@@ -73,11 +73,10 @@ internal static partial class MessageEncoding
     private static Candidacy FromWire(Wire.Candidacy m)
     {
         CheckCount(m.Reaches.Count);
-        return new(ToPriority(m.Priority), m.IsFit, [.. m.Reaches.Select(id => new MemberId(id))]);
-    }
 
-    /// <summary>Accepts a priority above this release's range, because a later release may allow it.</summary>
-    public static int ToPriority(uint number) => (int)Math.Min(number, int.MaxValue);
+        // Accept a priority above this release's range, because a later release may allow it.
+        return new(int.CreateSaturating(m.Priority), m.IsFit, [.. m.Reaches.Select(id => new MemberId(id))]);
+    }
 
     /// <summary>Ignores a kind of health issue that only a later release knows.</summary>
     private static MemberHealthIssue ToHealthIssue(uint number) =>

@@ -154,8 +154,7 @@ internal static partial class MessageEncoding
             LastAuthPosition = new(Number(wire.UsersIndex), Number(wire.UsersTerm)),
             Contact = wire.Port == 0
                 ? null
-                : new SenderContact(
-                    wire.Name, wire.Host, (int)Math.Min(wire.Port, int.MaxValue), (long)Math.Min(wire.BirthMs, long.MaxValue)),
+                : new SenderContact(wire.Name, wire.Host, int.CreateSaturating(wire.Port), long.CreateSaturating(wire.BirthMs)),
         };
     }
 

@@ -2,7 +2,7 @@ using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
-using static ActorQuorum.Platform.WireWriter;
+using static ActorQuorum.Remoting.Encodings.BatchEncoding;
 using static ActorQuorum.Remoting.Encodings.MessageEncoding;
 
 namespace ActorQuorum.Remoting.Encodings;
@@ -92,7 +92,7 @@ internal static class ProgressEncoding
             }
         }
 
-        BatchEncoding.ThrowIfMalformed(reader);
+        ThrowIfMalformed(reader);
         return new(group, header.From, header.To, term, header.Incarnation, isSuccess, matchIndex, hintIndex, hintTerm, canVote)
         {
             Session = session,
@@ -118,7 +118,7 @@ internal static class ProgressEncoding
                 case 6 << 3 | Fixed64Type: bootstrapId = reader.Fixed64(); break;
                 case 7 << 3: commitTerm = Number(reader.Varint()); break;
                 case 8 << 3 | Fixed64Type: knownIncarnation = reader.Fixed64(); break;
-                case 9 << 3: priority = ToPriority((uint)reader.Varint()); break;
+                case 9 << 3: priority = int.CreateSaturating((uint)reader.Varint()); break;
                 case 10 << 3: appliedIndex = Number(reader.Varint()); break;
                 case 11 << 3: revision = Number(reader.Varint()); break;
                 case 12 << 3: appliedTerm = Number(reader.Varint()); break;
@@ -126,15 +126,11 @@ internal static class ProgressEncoding
             }
         }
 
-        BatchEncoding.ThrowIfMalformed(reader);
+        ThrowIfMalformed(reader);
         return new(group, header.From, header.To, term, header.Incarnation, commitIndex, round)
         {
             Session = session, Founding = bootstrapId, CommitTerm = commitTerm, KnownIncarnation = knownIncarnation, Priority = priority,
             Applied = revision == 0 ? null : new(appliedIndex, revision) { Term = appliedTerm },
         };
     }
-
-    private static int SizeOf(long number) => NumberFieldSize((ulong)number);
-
-    private static int FixedSizeOf(ulong number) => number == 0 ? 0 : 1 + sizeof(ulong);
 }

@@ -1,6 +1,6 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.Unicode;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Platform;
@@ -22,7 +22,7 @@ internal static class PeerContact
     public static string? ValidateName(string name) =>
         name.Length is 0 or > VotingOptions.MaxNameLength
             ? $"a name must have 1 to {VotingOptions.MaxNameLength} characters, but this one has {name.Length}"
-        : !IsUnicode(name) ? "a name must be valid Unicode, but this one contains an unpaired surrogate"
+        : !Utf16.IsValid(name) ? "a name must be valid Unicode, but this one contains an unpaired surrogate"
         : name.EnumerateRunes().Any(IsUnsafeInLog) ? "a name must not contain control characters, line breaks or invisible characters"
         : null;
 
@@ -46,20 +46,4 @@ internal static class PeerContact
         _ when member.Host.Length > 0 && !HostAndPort.IsHost(member.Host) => "its address is invalid",
         _ => null,
     };
-
-    /// <summary>Whether the name survives a round trip through UTF-8. An unpaired surrogate does not.</summary>
-    private static bool IsUnicode(string name)
-    {
-        for (var rest = name.AsSpan(); !rest.IsEmpty;)
-        {
-            if (Rune.DecodeFromUtf16(rest, out _, out var used) != OperationStatus.Done)
-            {
-                return false;
-            }
-
-            rest = rest[used..];
-        }
-
-        return true;
-    }
 }
