@@ -23,8 +23,6 @@ internal sealed class HoconFiles
     private readonly List<string> _missing = [];
     private int _filesRead;
 
-    public static ObjectNode Read(string path) => Read(path, out _);
-
     /// <summary>Reads a file and its includes. <paramref name="missing"/> receives a warning for each missing optional include.</summary>
     public static ObjectNode Read(string path, out IReadOnlyList<string> missing)
     {
@@ -43,33 +41,31 @@ internal sealed class HoconFiles
     public static ObjectNode ReadText(string text, string name) =>
         new HoconParser(text, new HoconFile(name, null), new HoconFiles(), [HoconPath.Root], 0).ParseRoot();
 
-    /// <summary>Reads an included file. Returns null if it does not exist and is not required.</summary>
-    public ObjectNode? Include(HoconInclude include, HoconFile parent, IReadOnlyList<HoconPath> scopes)
+    /// <summary>Adds the fields of an included file to <paramref name="target"/>. A missing optional file adds nothing.</summary>
+    public void Include(ObjectNode target, HoconInclude include, HoconFile parent, IReadOnlyList<HoconPath> scopes)
     {
         var origin = include.Origin;
         if (!IsUsable(include.Name)) throw origin.Error("include needs a file name, for example include \"cluster.conf\".");
-        ObjectNode? merged = null;
-        foreach (var path in GetCandidatePaths(include, parent).Where(File.Exists))
+        var paths = GetCandidatePaths(include, parent).Where(File.Exists).ToList();
+        foreach (var path in paths)
         {
             if (parent.IsWithin(Path.GetFullPath(path)))
                 throw origin.Error(
                     $"include cycle: '{path}' includes itself, directly or through other files; remove one of the includes.");
             if (parent.Depth + 1 > HoconLimits.IncludeDepth)
                 throw origin.Error($"includes are nested more than {HoconLimits.IncludeDepth} levels deep; use fewer levels.");
-            var included = ReadExisting(new HoconFile(path, parent), origin, scopes, include.NestingDepth);
-            if (merged is null) merged = included;
-            else merged.Include(included);
+            target.Include(ReadExisting(new HoconFile(path, parent), origin, scopes, include.NestingDepth));
         }
 
-        if (merged is null && include.IsRequired)
+        if (paths.Count > 0) return;
+        if (include.IsRequired)
         {
             throw origin.Error(
                 $"the required include '{include.Name}' does not exist beside '{parent.Name}': "
                 + "create it, or remove required( ) if the file is optional.");
         }
 
-        if (merged is null) _missing.Add($"{origin}: nothing is included, because '{include.Name}' does not exist.");
-        return merged;
+        _missing.Add($"{origin}: nothing is included, because '{include.Name}' does not exist.");
     }
 
     // A name without extension matches all supported formats. JSON comes first, so that .conf overrides it.

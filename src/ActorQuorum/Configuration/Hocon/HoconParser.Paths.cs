@@ -76,8 +76,7 @@ internal sealed partial class HoconParser
         if (path is null) throw origin.Error("an include within an array is not supported: include at a key, and refer to it with ${key}.");
 
         IReadOnlyList<HoconPath> innerScopes = path == scopes[0] ? scopes : [path, .. scopes];
-        var included = files.Include(new HoconInclude(name, isRequired, !isFile, origin, nesting), file, innerScopes);
-        if (included is not null) target.Include(included);
+        files.Include(target, new HoconInclude(name, isRequired, !isFile, origin, nesting), file, innerScopes);
     }
 
     /// <summary>Reads the words between <c>include</c> and the file name. The name can be on the next line.</summary>

@@ -1,13 +1,11 @@
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
-/// The entry point of the HOCON implementation: parses a file or a string, and resolves it into a tree of <see cref="HoconValue"/>.
+/// The entry point of the HOCON implementation: parses a file, and resolves it into a tree of <see cref="HoconValue"/>.
 /// </summary>
 internal static class HoconReader
 {
-    public static HoconObject ReadFile(string path) => Resolve([HoconFiles.Read(path)]);
-
-    public static HoconObject ReadText(string text, string name) => Resolve([HoconFiles.ReadText(text, name)]);
+    public static HoconObject ReadFile(string path) => Resolve([HoconFiles.Read(path, out _)]);
 
     /// <summary>Merges the layers and resolves all substitutions. Later layers override earlier ones.</summary>
     public static HoconObject Resolve(IReadOnlyList<ObjectNode> layers, Func<string, string?>? environment = null) =>

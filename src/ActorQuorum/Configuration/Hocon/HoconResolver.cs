@@ -47,8 +47,7 @@ internal sealed partial class HoconResolver(IReadOnlyList<ObjectNode> layers, Fu
     /// <summary>Resolves the complete value of a key. Returns null if all its assignments are undefined.</summary>
     private HoconValue? Complete(List<Assignment> assignments)
     {
-        if (_enclosing.Count >= HoconLimits.SubstitutionDepth || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
-            throw TooLong(assignments[^1].Value);
+        CheckDepth(_enclosing.Count, assignments[^1].Value);
         var (outline, from) = MergeAssignments(assignments, assignments.Count);
         if (outline is null) return null;
         if (outline is LiteralNode scalar) return scalar.Value;
@@ -118,8 +117,7 @@ internal sealed partial class HoconResolver(IReadOnlyList<ObjectNode> layers, Fu
         if (node is Outline known) return known;
         if (node is PreviousNode) return MergeAssignments(assignments, IndexOfFirstResolving(assignments, index)).Outline;
 
-        if (_resolving.Count >= HoconLimits.SubstitutionDepth || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
-            throw TooLong(node);
+        CheckDepth(_resolving.Count, node);
         _resolving.Add(node);
         var outline = node is SubstitutionNode substitution
             ? Substitute(substitution)
@@ -139,8 +137,11 @@ internal sealed partial class HoconResolver(IReadOnlyList<ObjectNode> layers, Fu
         return count;
     }
 
-    private static ConfigurationException TooLong(HoconNode node) => node.Origin.Error(
-        $"a chain of substitutions has more than {HoconLimits.SubstitutionDepth} steps; make it shorter.");
+    private static void CheckDepth(int depth, HoconNode node)
+    {
+        if (depth >= HoconLimits.SubstitutionDepth || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
+            throw node.Origin.Error($"a chain of substitutions has more than {HoconLimits.SubstitutionDepth} steps; make it shorter.");
+    }
 
     private static bool IsComputed(HoconNode node) => node is SubstitutionNode or ConcatenationNode;
 

@@ -60,16 +60,9 @@ internal static class BroadcastElectionReader
     private static string ReadListen(SettingsSection section)
     {
         var text = section.Text("listen");
-        try
-        {
-            _ = HostAndPort.Parse(text);
-            return text;
-        }
-        catch (ArgumentException)
-        {
-            throw section.Error(
-                "listen", $"must be \"host:port\" such as \"0.0.0.0:8080\", with port 0 for any free port, but is \"{text}\".");
-        }
+        if (HostAndPort.TryParse(text) is not null) return text;
+        throw section.Error(
+            "listen", $"must be \"host:port\" such as \"0.0.0.0:8080\", with port 0 for any free port, but is \"{text}\".");
     }
 
     private static string? ReadAdvertised(SettingsSection section)

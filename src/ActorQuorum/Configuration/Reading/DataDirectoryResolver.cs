@@ -1,3 +1,5 @@
+using ActorQuorum.Platform.Files;
+
 namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
@@ -43,7 +45,7 @@ internal static class DataDirectoryResolver
             return identity is { Exists: true, Length: > 0 and <= MaxIdentityBytes }
                 && File.ReadLines(identity.FullName).Contains($"name {name}");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception e) when (e.IsIOError || e is ArgumentException)
         {
             return false;
         }

@@ -1,7 +1,7 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Configuration.Hocon;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Configuration.Reading;
 
@@ -54,13 +54,14 @@ internal static class MembersReader
         string label, HoconField member, AddressReader peers, AddressReader clients, Dictionary<string, string> usedAddresses)
     {
         // Environment variables and JSON arrays cannot express every name as a key, so a member can also have a "name" field.
-        var name = (member.Value as HoconObject)?.Fields.GetValueOrDefault("name")?.Value switch
+        var nameField = (member.Value as HoconObject)?.Fields.GetValueOrDefault("name");
+        var name = nameField?.Value switch
         {
             null => label,
             HoconScalar { Kind: not ScalarKind.Null } scalar => scalar.Text,
             var other => throw member.KeyOrigin.Error($"the name of a member must be a string, but is {other.Describe()}."),
         };
-        var nameOrigin = ((member.Value as HoconObject)?.Fields.GetValueOrDefault("name") ?? member).KeyOrigin;
+        var nameOrigin = (nameField ?? member).KeyOrigin;
         if (ValidateName(name) is { } reason) throw nameOrigin.Error($"the name of a member of {UnknownKeyCheck.Members} {reason}");
         var path = $"{UnknownKeyCheck.Members}.{label}";
         if (member.Value is not HoconObject fields)
@@ -91,14 +92,7 @@ internal static class MembersReader
         }
     }
 
-    public static bool IsHostAndPort(string text)
-    {
-        var colon = text.LastIndexOf(':');
-        return colon > 0
-            && IsHost(text[..colon])
-            && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-            && port is >= 1 and <= 65535;
-    }
+    public static bool IsHostAndPort(string text) => HostAndPort.TryParse(text) is { Port: > 0 } && IsHost(text[..text.LastIndexOf(':')]);
 
     private static bool IsHost(string host)
     {

@@ -12,11 +12,9 @@ internal static class AkkaKeys
 {
     public const string Root = "akka";
 
-    private static readonly Lazy<Config> s_reference = new(() => AkkaDefaults.Settings
+    public static Config Reference => field ??= AkkaDefaults.Settings
         .WithFallback(ConfigurationFactory.FromResource<RemoteActorRefProvider>("Akka.Remote.Configuration.Remote.conf"))
-        .WithFallback(ConfigurationFactory.Default()));
-
-    public static Config Reference => s_reference.Value;
+        .WithFallback(ConfigurationFactory.Default());
 
     /// <summary>Returns the keys directly below a path, which starts with <c>akka</c>.</summary>
     public static HashSet<string> GetKnown(IReadOnlyList<string> path)

@@ -43,7 +43,8 @@ internal static class FileTargets
     { ExpectedExceptions = [typeof(SnapshotDamagedException), typeof(NewerFormatException)], Repair = RepairSnapshot };
 
     public static FuzzTarget Configuration { get; } = new(
-        "HOCON", [.. ConfigurationSamples()], static bytes => HoconReader.ReadText(Encoding.UTF8.GetString(bytes), "input.conf"))
+        "HOCON", [.. ConfigurationSamples()],
+        static bytes => HoconReader.Resolve([HoconFiles.ReadText(Encoding.UTF8.GetString(bytes), "input.conf")]))
     {
         ExpectedExceptions = [typeof(ConfigurationException)],
 

@@ -28,7 +28,7 @@ public sealed class HoconPropertyTests
         foreach (var style in Styles)
         {
             var json = written.ToJsonString(style);
-            var read = HoconComparison.ToJson(HoconReader.ReadText(json, "x.json"));
+            var read = HoconComparison.ToJson(ReadText(json, "x.json"));
             if (!JsonNode.DeepEquals(written, read)) throw new InvalidOperationException($"{json}\nwas read as\n{read?.ToJsonString()}");
         }
     }).Check(FixedCases.Config);
@@ -37,7 +37,7 @@ public sealed class HoconPropertyTests
     public void Root_braces_and_quotes_around_keys_are_optional() => Prop.ForAll(Objects(3).ToArbitrary(), written =>
     {
         var hocon = string.Join('\n', written.Select(f => $"{Quoted(f.Key)} = {f.Value?.ToJsonString() ?? "null"}"));
-        return JsonNode.DeepEquals(written, HoconComparison.ToJson(HoconReader.ReadText(hocon, "x.conf")));
+        return JsonNode.DeepEquals(written, HoconComparison.ToJson(ReadText(hocon, "x.conf")));
     }).Check(FixedCases.Config);
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class HoconPropertyTests
     {
         var texts = Gen.Elements(Snippets).ArrayOf().Select(string.Concat);
         var config = FixedCases.Config.WithMaxTest(2000);
-        Prop.ForAll(texts.ToArbitrary(), t => IsReadOrRefused("x.conf", () => HoconReader.ReadText(t, "x.conf"))).Check(config);
+        Prop.ForAll(texts.ToArbitrary(), t => IsReadOrRefused("x.conf", () => ReadText(t, "x.conf"))).Check(config);
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class HoconPropertyTests
         // Most of the file is comments, and all cuts inside a comment are alike.
         var text = Regex.Replace(ReferenceConfiguration.Text, @"(?m)(^ *#.*\n)+", "# a comment\n");
         for (var length = 0; length < text.Length; length++)
-            IsReadOrRefused("x.conf", () => HoconReader.ReadText(text[..length], "x.conf")).ShouldBeTrue($"cut at {length}");
+            IsReadOrRefused("x.conf", () => ReadText(text[..length], "x.conf")).ShouldBeTrue($"cut at {length}");
     }
 
     private static bool IsReadOrRefused(string path, Action read)
@@ -112,4 +112,6 @@ public sealed class HoconPropertyTests
         var arrays = Gen.Choose(0, 4).SelectMany(n => Values(depth - 1).ListOf(n)).Select(items => (JsonNode?)new JsonArray([.. items]));
         return Gen.OneOf(simple, simple, arrays, Objects(depth).Select(o => (JsonNode?)o));
     }
+
+    private static HoconObject ReadText(string text, string name) => HoconReader.Resolve([HoconFiles.ReadText(text, name)]);
 }

@@ -62,7 +62,8 @@ public sealed class HoconSyntaxTests
     [Fact]
     public void The_maximum_depth_is_accepted()
     {
-        HoconValue value = HoconReader.ReadText("a = " + new string('[', 64) + new string(']', 64), Name).Fields["a"].Value;
+        var text = "a = " + new string('[', 64) + new string(']', 64);
+        HoconValue value = HoconReader.Resolve([HoconFiles.ReadText(text, Name)]).Fields["a"].Value;
         var depth = 0;
         for (; value is HoconArray array; depth++) value = array.Items.Count == 0 ? new HoconScalar(default, default, "") : array.Items[0];
         depth.ShouldBe(64);
