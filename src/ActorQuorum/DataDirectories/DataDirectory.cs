@@ -19,7 +19,7 @@ internal sealed class DataDirectory(string root, IdentityFile identity, IDisposa
     public IdentityFile Identity => identity;
 
     /// <summary>The files of earlier eras that could not be deleted yet.</summary>
-    public DeferredFileDeleter? Leftovers { get; private set; }
+    public DeferredFileDeleter? Leftovers { get; private init; }
 
     /// <summary>
     /// The unique, nonzero ID of the directory's content, by which the cluster notices that a member has lost its data. It changes only
@@ -28,12 +28,10 @@ internal sealed class DataDirectory(string root, IdentityFile identity, IDisposa
     public ulong Incarnation => Identity.Incarnation;
 
     /// <summary>The directory of the write-ahead log, which has at least one segment.</summary>
-    public string LogDirectory => GetLogDirectory(Root, Identity.Era);
+    public string LogDirectory => EraDirectories.GetLogPath(Root, Identity.Era);
 
     /// <summary>The directory of the snapshots. It may not exist yet.</summary>
     public string SnapshotDirectory => EraDirectories.GetSnapshotPath(Root, Identity.Era);
-
-    public static string GetLogDirectory(string root, int era) => EraDirectories.GetLogPath(root, era);
 
     /// <summary>Opens the data directory at <paramref name="path"/>, or creates it.</summary>
     /// <exception cref="DataDirectoryException">The directory is locked, is incomplete, or belongs to another node.</exception>
@@ -46,19 +44,7 @@ internal sealed class DataDirectory(string root, IdentityFile identity, IDisposa
             throw new ArgumentException("A member's name must not contain control characters.", nameof(memberName));
         EtcdDirectory.ThrowIfFound(files, path, memberName);
         files.CreateDirectory(path);
-        IDisposable directoryLock = DirectoryLock.Acquire(files, path);
-        try
-        {
-            var directory =
-                new DataDirectory(path, ReadOrCreateIdentity(files, path, clusterId, member, memberName, newIncarnation), directoryLock);
-            directory.DeleteOtherEras(files);
-            return directory;
-        }
-        catch
-        {
-            directoryLock.Dispose();
-            throw;
-        }
+        return OpenLocked(files, path, () => ReadOrCreateIdentity(files, path, clusterId, member, memberName, newIncarnation));
     }
 
     /// <summary>Opens the existing data directory of a stopped node.</summary>
@@ -79,21 +65,14 @@ internal sealed class DataDirectory(string root, IdentityFile identity, IDisposa
 
         if (!names.Contains(IdentityFile.Name))
             throw new DataDirectoryException($"{path} is not a data directory: it has no file {IdentityFile.Name}.");
-        IDisposable directoryLock = DirectoryLock.Acquire(files, path);
-        try
+        return OpenLocked(files, path, () =>
         {
-            var directory = new DataDirectory(path, ReadIdentityAndCheckFormats(files, path), directoryLock);
-            if (!HasLog(files, directory.LogDirectory) && EraDirectories.FindData(files, path).Count > 0)
-                throw MissingLogError(files, path, directory.LogDirectory);
+            IdentityFile identity = ReadIdentityAndCheckFormats(files, path);
+            string log = EraDirectories.GetLogPath(path, identity.Era);
+            if (!HasLog(files, log) && EraDirectories.FindData(files, path).Count > 0) throw MissingLogError(files, path, log);
             files.FlushDirectory(path);
-            directory.DeleteOtherEras(files);
-            return directory;
-        }
-        catch
-        {
-            directoryLock.Dispose();
-            throw;
-        }
+            return identity;
+        });
     }
 
     /// <summary>
@@ -154,7 +133,21 @@ internal sealed class DataDirectory(string root, IdentityFile identity, IDisposa
 
     public void Dispose() => directoryLock.Dispose();
 
-    private void DeleteOtherEras(IFileSystem files) => Leftovers = EraDirectories.DeleteOthers(files, Root, Identity.Era);
+    /// <summary>Locks the directory, reads its identity, and deletes the files of other eras.</summary>
+    private static DataDirectory OpenLocked(IFileSystem files, string path, Func<IdentityFile> readIdentity)
+    {
+        IDisposable directoryLock = DirectoryLock.Acquire(files, path);
+        try
+        {
+            IdentityFile identity = readIdentity();
+            return new(path, identity, directoryLock) { Leftovers = EraDirectories.DeleteOthers(files, path, identity.Era) };
+        }
+        catch
+        {
+            directoryLock.Dispose();
+            throw;
+        }
+    }
 
     private static IdentityFile ReadIdentityAndCheckFormats(IFileSystem files, string path)
     {
@@ -169,13 +162,19 @@ internal sealed class DataDirectory(string root, IdentityFile identity, IDisposa
         if (!files.List(path).Contains(IdentityFile.Name))
         {
             EraDirectories.ThrowIfDataExists(files, path);
-            string firstLogDirectory = GetLogDirectory(path, 0);
+            string firstLogDirectory = EraDirectories.GetLogPath(path, 0);
             files.CreateDirectory(firstLogDirectory);
 
             // If an earlier start crashed before writing the identity file, it may have left an empty first segment.
             files.Delete(Path.Combine(firstLogDirectory, SegmentHeader.GetFileName(1)));
             files.FlushDirectory(firstLogDirectory);
-            return Initialize(files, path, clusterId, member, memberName, newIncarnation);
+
+            // Create the first segment, then the identity file. After a crash in between, the next start deletes the empty log. With the
+            // opposite order, a deleted log could not be distinguished from a log that was never created.
+            var created = new IdentityFile(clusterId, member, memberName, NextNonZero(newIncarnation));
+            SegmentFile.Create(files, firstLogDirectory, new SegmentHeader(clusterId, member, created.Incarnation, 1, 0), out _).Dispose();
+            created.Write(files, path);
+            return created;
         }
 
         IdentityFile identity = ReadIdentityAndCheckFormats(files, path);
@@ -189,7 +188,7 @@ internal sealed class DataDirectory(string root, IdentityFile identity, IDisposa
                 + GetMismatchAdvice(identity, member));
         }
 
-        string log = GetLogDirectory(path, identity.Era);
+        string log = EraDirectories.GetLogPath(path, identity.Era);
 
         // The first segment is made durable before the identity file, so a missing log must have been deleted.
         if (!HasLog(files, log))
@@ -198,20 +197,6 @@ internal sealed class DataDirectory(string root, IdentityFile identity, IDisposa
         // Flush the directory, because the previous process may have crashed after renaming the identity file but before flushing. Other
         // members must never learn an incarnation that a power loss could still undo.
         files.FlushDirectory(path);
-        return identity;
-    }
-
-    /// <summary>
-    /// Creates the first segment, then the identity file. After a crash in between, the next start deletes the empty log. With the
-    /// opposite order, a deleted log could not be distinguished from a log that was never created.
-    /// </summary>
-    private static IdentityFile Initialize(
-        IFileSystem files, string path, ulong clusterId, MemberId member, string memberName, Func<ulong> newIncarnation)
-    {
-        ulong incarnation = NextNonZero(newIncarnation);
-        SegmentFile.Create(files, GetLogDirectory(path, 0), new SegmentHeader(clusterId, member, incarnation, 1, 0), out _).Dispose();
-        var identity = new IdentityFile(clusterId, member, memberName, incarnation);
-        identity.Write(files, path);
         return identity;
     }
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Durability.Wal;
@@ -36,7 +35,7 @@ internal static class EraDirectories
             [
                 .. files.ListDirectories(root).Where(name =>
                     (IsEraDirectory(LogName, name) && HasLog(files, root, name))
-                    || (IsEraDirectory(SnapshotsName, name) && HasSnapshot(files, root, name))
+                    || (IsEraDirectory(SnapshotsName, name) && HasSnapshot(files, Path.Combine(root, name)))
                     || (IsEraDirectory(ValuesName, name) && HasValues(files, Path.Combine(root, name)))),
             ];
         }
@@ -94,6 +93,9 @@ internal static class EraDirectories
         return leftovers;
     }
 
+    public static bool HasSnapshot(IFileSystem files, string directory) =>
+        files.ListIfExists(directory).Any(file => SnapshotFiles.ParseIndex(file) is not null);
+
     public static void Delete(IFileSystem files, string root, int era)
     {
         foreach (var path in ListFiles(files, root, era)) files.Delete(path);
@@ -131,16 +133,11 @@ internal static class EraDirectories
         return false;
     }
 
-    private static bool HasSnapshot(IFileSystem files, string root, string name) =>
-        files.List(Path.Combine(root, name)).Any(file => SnapshotFiles.ParseIndex(file) is not null);
-
     private static bool HasValues(IFileSystem files, string directory) =>
         files.ListIfExists(directory).Any(file => ValueFiles.ParseNumber(file) is not null);
 
-    private static string GetName(string name, int era) => era == 0 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{era}");
+    private static string GetName(string name, int era) => era == 0 ? name : $"{name}-{era}";
 
     private static bool IsEraDirectory(string kind, string name) =>
-        name == kind
-        || (name.StartsWith(kind + "-", StringComparison.Ordinal)
-            && int.TryParse(name.AsSpan(kind.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _));
+        name == kind || ChecksummedText.ParseNumber<int>(name, $"{kind}-") is not null;
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
@@ -63,15 +62,17 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public void Write(IFileSystem files, string directory) =>
         SegmentFile.WriteAtomically(files, directory, Name, Encoding.UTF8.GetBytes(ToText())).Dispose();
 
+    /// <summary>Returns the options of a write-ahead log that belongs to this identity.</summary>
+    public WriteAheadLogOptions CreateLogOptions(long segmentSizeBytes) =>
+        new() { ClusterId = ClusterId, Member = Member, Incarnation = Incarnation, SegmentSizeBytes = segmentSizeBytes };
+
     /// <summary>Returns the file's text: one field per line, then a checksum.</summary>
     public string ToText()
     {
-        string text = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{Title} {(IsReset ? ResetFormat : Era == 0 ? InitialFormat : EraFormat)}\n"
-            + $"cluster {ClusterId:x16}\nmember {Member.Value:x16}\nname {MemberName}\nincarnation {Incarnation:x16}\n");
+        string text = $"{Title} {(IsReset ? ResetFormat : Era == 0 ? InitialFormat : EraFormat)}\n"
+            + $"cluster {ClusterId:x16}\nmember {Member.Value:x16}\nname {MemberName}\nincarnation {Incarnation:x16}\n";
         if (Era != 0)
-            text += string.Create(CultureInfo.InvariantCulture, $"era {Era:x16}\nconfigured {ConfiguredClusterId:x16}\n");
+            text += $"era {Era:x16}\nconfigured {ConfiguredClusterId:x16}\n";
         if (IsReset)
             text += ResetLine + "\n";
         return AddChecksum(text);

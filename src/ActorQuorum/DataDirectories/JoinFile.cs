@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Wal;
@@ -40,17 +39,9 @@ internal static class JoinFile
 
     private static string ToText(ClusterJoin join)
     {
-        var text = new StringBuilder()
-            .Append(CultureInfo.InvariantCulture, $"{Title} {Format}\n")
-            .Append(CultureInfo.InvariantCulture, $"cluster {join.ClusterId:x16}\n")
-            .Append(CultureInfo.InvariantCulture, $"self {join.Self.Value:x16}\n");
-        foreach (var member in join.Members)
-        {
-            text.Append(CultureInfo.InvariantCulture, $"member {member.Id.Value:x16} {OrPlaceholder(member.Name)} ")
-                .Append(CultureInfo.InvariantCulture, $"{OrPlaceholder(member.PeerAddress)} {OrPlaceholder(member.ClientAddress)}\n");
-        }
-
-        return AddChecksum(text.ToString());
+        var members = join.Members.Select(member => $"member {member.Id.Value:x16} {OrPlaceholder(member.Name)} "
+            + $"{OrPlaceholder(member.PeerAddress)} {OrPlaceholder(member.ClientAddress)}\n");
+        return AddChecksum($"{Title} {Format}\ncluster {join.ClusterId:x16}\nself {join.Self.Value:x16}\n{string.Concat(members)}");
     }
 
     private static ClusterJoin? Parse(string text, string path)

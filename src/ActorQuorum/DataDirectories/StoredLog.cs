@@ -22,13 +22,8 @@ internal static class StoredLog
     public static WriteAheadLog Open(
         IFileSystem files, DataDirectory directory, StorageOptions options, List<string> notes, out RecoveredGroup group)
     {
-        var identity = directory.Identity;
-        var log = WriteAheadLog.Open(files, directory.LogDirectory, new()
+        var log = WriteAheadLog.Open(files, directory.LogDirectory, directory.Identity.CreateLogOptions(options.SegmentSizeBytes) with
         {
-            ClusterId = identity.ClusterId,
-            Member = identity.Member,
-            Incarnation = identity.Incarnation,
-            SegmentSizeBytes = options.SegmentSizeBytes,
             MemoryBytes = options.LogMemoryBytes,
             // Notable entries are those that startup must inspect: changes to users, processor calls and discards of lost values. A
             // command's second byte is its kind.

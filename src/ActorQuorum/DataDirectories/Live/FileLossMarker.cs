@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform.Files;
@@ -31,8 +30,8 @@ internal sealed record FileLossMarker(string Path, ulong Incarnation, long Term,
         [.. new[] { GetPath(root, true), GetPath(root, false) }.Select(path => Parse(path, HintFile.Read(files, path)))
             .OfType<FileLossMarker>()];
 
-    public bool TryWrite(IFileSystem files) => HintFile.TryWrite(
-        files, Path, string.Create(CultureInfo.InvariantCulture, $"{Text}\n{Incarnation} {Term} {Vote} {LastIndex}\n"), isDurable: true);
+    public bool TryWrite(IFileSystem files) =>
+        HintFile.TryWrite(files, Path, $"{Text}\n{Incarnation} {Term} {Vote} {LastIndex}\n", isDurable: true);
 
     /// <summary>
     /// Throws if the directory is empty and this node is the only configured member, because the node would then bootstrap an empty cluster

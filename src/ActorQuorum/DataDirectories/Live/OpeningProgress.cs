@@ -12,14 +12,9 @@ internal sealed class OpeningProgress(string node)
     private readonly Lock _gate = new();
     private ISnapshotSource? _snapshot;
     private long _snapshotBytes;
-    private volatile bool _isReading;
 
     /// <summary>Whether the node is reading its log or its snapshot.</summary>
-    public bool IsReading
-    {
-        get => _isReading;
-        set => _isReading = value;
-    }
+    public volatile bool IsReading;
 
     /// <summary>Returns a restore that reports its progress to this object.</summary>
     public IStateRestore Observe(IStateRestore restore) => new ObservedRestore(this, restore);

@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Offline;
-using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 
@@ -54,17 +53,10 @@ internal static class UnusedDirectory
 
     private static bool IsEmpty(IFileSystem files, DataDirectory directory, long segmentSizeBytes)
     {
-        var identity = directory.Identity;
-        if (files.ListIfExists(directory.SnapshotDirectory).Any(name => SnapshotFiles.ParseIndex(name) is not null)) return false;
+        if (EraDirectories.HasSnapshot(files, directory.SnapshotDirectory)) return false;
         if (!files.List(directory.LogDirectory).Any(name => SegmentHeader.ParseFileName(name) is not null)) return false;
-        using var log = WriteAheadLog.Open(files, directory.LogDirectory, new()
-        {
-            ClusterId = identity.ClusterId,
-            Member = identity.Member,
-            Incarnation = identity.Incarnation,
-            SegmentSizeBytes = segmentSizeBytes,
-            MemoryBytes = 0,
-        }, out var recovered);
+        var logOptions = directory.Identity.CreateLogOptions(segmentSizeBytes) with { MemoryBytes = 0 };
+        using var log = WriteAheadLog.Open(files, directory.LogDirectory, logOptions, out var recovered);
 
         // Proven is set once a cluster has accepted this directory. The node may then have voted, so the directory counts as used even if
         // it has no entries.

@@ -85,13 +85,8 @@ internal static class DataDirectoryReset
         }
 
         EraDirectories.DeleteFiles(files, EraDirectories.GetValuePath(root, identity.Era));
-        using WriteAheadLog log = WriteAheadLog.Open(files, EraDirectories.GetLogPath(root, identity.Era), new()
-        {
-            ClusterId = identity.ClusterId,
-            Member = identity.Member,
-            Incarnation = identity.Incarnation,
-            SegmentSizeBytes = segmentSizeBytes,
-        }, out _);
+        using WriteAheadLog log =
+            WriteAheadLog.Open(files, EraDirectories.GetLogPath(root, identity.Era), identity.CreateLogOptions(segmentSizeBytes), out _);
         fill(log);
         log.Close();
     }

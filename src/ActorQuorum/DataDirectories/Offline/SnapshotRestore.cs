@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
-using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Clusters;
 using ActorQuorum.Core.Raft.Log;
@@ -66,7 +63,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         var identity = CreateIdentity(lineage.Cluster.Id);
         var stored = new OfflineNodeStore.StoredState(
             store, CreateEmptyLogAfter(header.Metadata, HardState.Initial)) { SavedAt = header.Created };
-        WriteOrRemove(identity, () => OfflineNodeStore.MakeSoloDirectory(
+        WriteOrRemove(() => OfflineNodeStore.MakeSoloDirectory(
             files, options.DataDirectory, identity, lineage, _configured.Self, stored, options.Log.SegmentSizeBytes, now,
             Change.ToCommands(store.Revision, new FreshNumbers(now, header.Created).SkipFrom(store.Revision))));
         return (header, identity);
@@ -127,7 +124,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         // Ignore the results, because the only possible rejection is that the store is already compacted at its revision.
         foreach (var command in Change.ToCommands(store.Revision, skip)) store.Apply(index, command);
         var inputs = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(store.View)}";
-        return Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(inputs))));
+        return ClusterIdentity.Hash([inputs]);
     }
 
     /// <summary>Writes the state as a seed: a snapshot whose members have no data directories yet, and bootstrap from it.</summary>
@@ -138,7 +135,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         var membership = Membership.Unbound([.. _configured.Members.Select(member => member.Id).Order()]).WithLineage(lineage);
         var durable = CreateEmptyLogAfter(new(index, term, membership, []), HardState.Initial with { Term = term });
         directory.Lock();
-        WriteOrRemove(identity, () => DataDirectoryReset.Begin(
+        WriteOrRemove(() => DataDirectoryReset.Begin(
             files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, store, durable, created));
         return identity;
     }
@@ -147,7 +144,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     /// Runs the write, and deletes its files if it fails, because files left by a full disk would make the next attempt reject the
     /// directory.
     /// </summary>
-    private void WriteOrRemove(IdentityFile identity, Action write)
+    private void WriteOrRemove(Action write)
     {
         var root = options.DataDirectory;
         try
@@ -156,7 +153,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         }
         catch (IOException)
         {
-            if (!IdentityFile.Exists(files, root)) DataDirectoryReset.Abandon(files, root, identity.Era);
+            if (!IdentityFile.Exists(files, root)) DataDirectoryReset.Abandon(files, root, Era);
             throw;
         }
     }

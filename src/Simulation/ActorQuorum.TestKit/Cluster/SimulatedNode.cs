@@ -195,7 +195,7 @@ public sealed partial class SimulatedNode
     /// <summary>Whether the node has a process, including one that has failed and has not been cleaned up yet.</summary>
     internal bool HasProcess => Actors is not null;
 
-    internal string LogDirectory => DataDirectory.GetLogDirectory(Options.DataDirectory, _era);
+    internal string LogDirectory => EraDirectories.GetLogPath(Options.DataDirectory, _era);
 
     internal SimulatedDisk Disk { get; set; }
 
