@@ -17,19 +17,22 @@ internal sealed class VotingInstruments : IDisposable
     public VotingInstruments(object scope, VotingView view, DiscoveryCounters counters)
     {
         _meter = RaftInstruments.CreateMeter(RaftInstruments.MeterName, scope, view.Status.Name);
-        Gauge(
-            "actorquorum.voting.master", "{node}", "1 while this node is the master. The sum over all nodes should be 1.",
-            () => view.Status.Role == VotingRole.Master ? 1 : 0);
-        Gauge("actorquorum.voting.epoch", "{epoch}", "The epoch that this node accepted last.", () => view.Status.Epoch);
-        Gauge("actorquorum.voting.connected", "{node}", "Other nodes that this node is connected with.", () => view.Status.Connected.Count);
-        Gauge(
-            "actorquorum.voting.lost", "{node}", "Nodes that disappeared without notice and have not returned.",
-            () => view.Status.Lost.Count);
-        Counter("actorquorum.voting.changes", "{change}", "Changes of this node's role, master or epoch.", () => view.Changes);
-        Counter("actorquorum.discovery.announcements", "{datagram}", "Broadcasts in which this node announced itself.",
-            () => counters.Sent);
-        Counter("actorquorum.discovery.dropped", "{datagram}", "Broadcasts that this node could not handle in time.",
-            () => counters.Dropped);
+        _meter.CreateObservableGauge<long>(
+            "actorquorum.voting.master", () => view.Status.Role == VotingRole.Master ? 1 : 0, "{node}",
+            "1 while this node is the master. The sum over all nodes should be 1.");
+        _meter.CreateObservableGauge(
+            "actorquorum.voting.epoch", () => view.Status.Epoch, "{epoch}", "The epoch that this node accepted last.");
+        _meter.CreateObservableGauge<long>(
+            "actorquorum.voting.connected", () => view.Status.Connected.Count, "{node}", "Other nodes that this node is connected with.");
+        _meter.CreateObservableGauge<long>(
+            "actorquorum.voting.lost", () => view.Status.Lost.Count, "{node}",
+            "Nodes that disappeared without notice and have not returned.");
+        _meter.CreateObservableCounter(
+            "actorquorum.voting.changes", () => view.Changes, "{change}", "Changes of this node's role, master or epoch.");
+        _meter.CreateObservableCounter(
+            "actorquorum.discovery.announcements", () => counters.Sent, "{datagram}", "Broadcasts in which this node announced itself.");
+        _meter.CreateObservableCounter(
+            "actorquorum.discovery.dropped", () => counters.Dropped, "{datagram}", "Broadcasts that this node could not handle in time.");
         _meter.CreateObservableCounter(
             "actorquorum.discovery.datagrams", () => MeasureDatagrams(counters), "{datagram}",
             "Broadcasts received: taken, own, other-cluster, other-version, too-large, malformed, "
@@ -41,9 +44,4 @@ internal sealed class VotingInstruments : IDisposable
     private static IEnumerable<Measurement<long>> MeasureDatagrams(DiscoveryCounters counters) =>
         Enum.GetValues<AnnouncementVerdict>().Select(verdict => RaftInstruments.Measure(
             counters.Received(verdict), "verdict", JsonNamingPolicy.KebabCaseLower.ConvertName(verdict.ToString())));
-
-    private void Gauge(string name, string unit, string text, Func<long> value) => _meter.CreateObservableGauge(name, value, unit, text);
-
-    private void Counter(string name, string unit, string text, Func<long> value) =>
-        _meter.CreateObservableCounter(name, value, unit, text);
 }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -83,7 +82,7 @@ internal static class VotingStartup
     /// <summary>Creates the identity that this node announces. A node gets a new id every time it starts.</summary>
     public static VotingMember CreateSelf(VotingNodeOptions options, IPEndPoint listeningOn, TimeProvider time)
     {
-        var name = options.Name ?? string.Create(CultureInfo.InvariantCulture, $"{Environment.MachineName}:{listeningOn.Port}");
+        var name = options.Name ?? $"{Environment.MachineName}:{listeningOn.Port}";
         var host = options.AdvertisedAddress ?? GetHost(options, listeningOn.Address).ToString();
         var birth = time.GetUtcNow().ToUnixTimeMilliseconds();
         return new(VotingMember.ComputeId(name, host, listeningOn.Port, birth, NextRandom()), name, host, listeningOn.Port, birth);
@@ -160,8 +159,7 @@ internal static class VotingStartup
         return preferred < max ? preferred : max;
     }
 
-    private static bool IsReachable(string host) =>
-        HostAndPort.IsHost(host) && !(IPAddress.TryParse(host, out var address) && ReachableAddress.IsUnspecified(address));
+    private static bool IsReachable(string host) => HostAndPort.IsHost(host) && !new HostAndPort(host, 0).HasWildcard;
 
     private static IPAddress GetHost(VotingNodeOptions options, IPAddress listeningOn) => ReachableAddress.IsUnspecified(listeningOn)
         ? ReachableAddress.FindLocalAddress(GetBroadcastEndPoint(options).Address)

@@ -11,8 +11,7 @@ namespace ActorQuorum.Voting.Actors;
 /// disk, and reports to the election actor when it is durable. If several epochs arrive during a write, only the newest is written next,
 /// because it supersedes the others. Writes start in <see cref="EndTurn"/>, which runs after each batch of messages.
 /// </summary>
-internal sealed class EpochActor(ActorHost host, IEpochStore epochs, IDiskThread disk, int turnLimit)
-    : TurnActor(host, turnLimit)
+internal sealed class EpochActor(ActorHost host, IEpochStore epochs, IDiskThread disk) : TurnActor(host, VotingActors.TurnMessages)
 {
     private PersistEpoch? _pendingWrite;
     private bool _isDiskBusy;

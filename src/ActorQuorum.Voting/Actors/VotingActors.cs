@@ -17,6 +17,9 @@ namespace ActorQuorum.Voting.Actors;
 /// </summary>
 internal sealed class VotingActors(ActorHost host, VotingCore core, VotingView view, ITimer timer)
 {
+    /// <summary>The maximum number of messages that an actor handles in one batch.</summary>
+    public const int TurnMessages = 1024;
+
     public VotingView View => view;
 
     /// <summary>The election's state machine. It is not thread-safe, so only the single-threaded simulator may use it.</summary>
@@ -38,10 +41,9 @@ internal sealed class VotingActors(ActorHost host, VotingCore core, VotingView v
         var schedule = new AnnouncementSchedule(setup.FirstPause, setup.MaxPause, options.Seed);
         var log = new VotingLogger(setup.Logger, options.Self.Name, new(host.Time, VotingPeers.WarningPeriod));
         var disk = host.StartDiskThread("disk");
-        var turnLimit = setup.TurnMessages;
-        host.Node = host.Start("node", () => new VotingNodeActor(host, view, setup.Discovery, schedule, setup.Stopped, turnLimit));
-        host.Storage = host.Start("storage", () => new EpochActor(host, setup.Epochs, disk, turnLimit));
-        host.Election = host.Start("election", () => new VotingElectionActor(host, core, setup.Peers, view, log, turnLimit));
+        host.Node = host.Start("node", () => new VotingNodeActor(host, view, setup.Discovery, schedule, setup.Stopped));
+        host.Storage = host.Start("storage", () => new EpochActor(host, setup.Epochs, disk));
+        host.Election = host.Start("election", () => new VotingElectionActor(host, core, setup.Peers, view, log));
         host.Clock = host.Start("clock", () => new ClockActor(host));
 
         // No actor sends a message before the first tick, so start the timer only after all actor references are set.
@@ -79,9 +81,6 @@ internal sealed record VotingSetup
 
     /// <summary>The maximum interval between announcements.</summary>
     public TimeSpan MaxPause { get; init; } = TimeSpan.FromSeconds(5);
-
-    /// <summary>The maximum number of messages that an actor handles in one batch.</summary>
-    public int TurnMessages { get; init; } = 1024;
 
     /// <summary>The scripts that run when the node becomes master or stops being master; null for none.</summary>
     public RoleScripts? Roles { get; init; }

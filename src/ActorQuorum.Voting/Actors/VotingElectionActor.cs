@@ -17,9 +17,8 @@ namespace ActorQuorum.Voting.Actors;
 /// <remarks>
 /// Connection events go directly to this actor, because the state machine must learn of a peer before it handles that peer's first message.
 /// </remarks>
-internal sealed class VotingElectionActor(
-    ActorHost host, VotingCore core, IPeers peers, VotingView view, VotingLogger log, int turnLimit)
-    : TurnActor(host, turnLimit)
+internal sealed class VotingElectionActor(ActorHost host, VotingCore core, IPeers peers, VotingView view, VotingLogger log)
+    : TurnActor(host, VotingActors.TurnMessages)
 {
     private ElectionSnapshot _snapshot = ElectionSnapshot.Capture(core, default);
 

@@ -10,9 +10,8 @@ namespace ActorQuorum.Voting.Actors;
 /// discovered nodes to the election actor. It also stops the node when the node leaves the election.
 /// </summary>
 internal sealed class VotingNodeActor(
-    ActorHost host, VotingView view, PeerDiscovery? discovery, AnnouncementSchedule schedule,
-    Action<VotingStop> stopped, int turnLimit)
-    : TurnActor(host, turnLimit)
+    ActorHost host, VotingView view, PeerDiscovery? discovery, AnnouncementSchedule schedule, Action<VotingStop> stopped)
+    : TurnActor(host, VotingActors.TurnMessages)
 {
     protected override void Handle(object message)
     {

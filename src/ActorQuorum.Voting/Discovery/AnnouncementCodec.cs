@@ -66,25 +66,17 @@ internal static class AnnouncementCodec
             return AnnouncementVerdict.Malformed;
         }
 
-        var verdict = Check(announcement, clusterId, self);
-        if (verdict != AnnouncementVerdict.Taken) return verdict;
+        // Every protocol version sets these two fields.
+        if (announcement.ProtocolVersion == 0 || announcement.ClusterId == 0) return AnnouncementVerdict.Malformed;
+        if (announcement.ClusterId != clusterId) return AnnouncementVerdict.OtherCluster;
+        if (announcement.ProtocolVersion is < PeerProtocol.Oldest or > PeerProtocol.Newest) return AnnouncementVerdict.OtherVersion;
+        if (announcement.Id == self.Value) return AnnouncementVerdict.Own;
         var sender = new VotingMember(
-            new(announcement.Id), announcement.Name, announcement.Host, (int)Math.Min(announcement.Port, int.MaxValue),
-            (long)Math.Min(announcement.BirthMs, long.MaxValue));
+            new(announcement.Id), announcement.Name, announcement.Host, int.CreateSaturating(announcement.Port),
+            long.CreateSaturating(announcement.BirthMs));
         if (PeerContact.Validate(sender) is not null) return AnnouncementVerdict.Malformed;
         if (!ReachableAddress.CanReach(sender.Host, source)) return AnnouncementVerdict.Unreachable;
         member = sender;
-        return verdict;
+        return AnnouncementVerdict.Taken;
     }
-
-    private static AnnouncementVerdict Check(Announcement announcement, ulong clusterId, MemberId self) => announcement switch
-    {
-        // Every protocol version sets these two fields.
-        { ProtocolVersion: 0 } or { ClusterId: 0 } => AnnouncementVerdict.Malformed,
-        _ when announcement.ClusterId != clusterId => AnnouncementVerdict.OtherCluster,
-        { ProtocolVersion: var version } when version < PeerProtocol.Oldest || version > PeerProtocol.Newest =>
-            AnnouncementVerdict.OtherVersion,
-        _ when announcement.Id == self.Value => AnnouncementVerdict.Own,
-        _ => AnnouncementVerdict.Taken,
-    };
 }

@@ -38,7 +38,7 @@ internal sealed class PeerDiscovery(IBroadcast broadcast, ulong clusterId, Votin
 
     public void Announce()
     {
-        Counters.CountSent();
+        Counters.Sent++;
         broadcast.Send(_announcement);
     }
 
@@ -64,7 +64,7 @@ internal sealed class PeerDiscovery(IBroadcast broadcast, ulong clusterId, Votin
         }
 
         MarkHandled();
-        Counters.CountDropped();
+        Counters.Dropped++;
     }
 
     private void Log(AnnouncementVerdict verdict, int sizeBytes, IPAddress source)
@@ -118,23 +118,17 @@ internal sealed class AnnouncementSchedule(TimeSpan firstPause, TimeSpan maxPaus
     }
 }
 
-/// <summary>Counts sent, received and dropped announcements for the node's metrics. Any thread can read the counters.</summary>
+/// <summary>Counts sent, received and dropped announcements for the node's metrics. Each counter has a single writer.</summary>
 internal sealed class DiscoveryCounters
 {
     private readonly long[] _received = new long[Enum.GetValues<AnnouncementVerdict>().Length];
-    private long _sent;
-    private long _dropped;
 
-    public long Sent => Interlocked.Read(ref _sent);
+    public long Sent { get; set; }
 
     /// <summary>The number of announcements dropped because the queue was full.</summary>
-    public long Dropped => Interlocked.Read(ref _dropped);
+    public long Dropped { get; set; }
 
-    public long Received(AnnouncementVerdict verdict) => Interlocked.Read(ref _received[(int)verdict]);
+    public long Received(AnnouncementVerdict verdict) => _received[(int)verdict];
 
-    public void CountSent() => Interlocked.Increment(ref _sent);
-
-    public void CountDropped() => Interlocked.Increment(ref _dropped);
-
-    public void CountReceived(AnnouncementVerdict verdict) => Interlocked.Increment(ref _received[(int)verdict]);
+    public void CountReceived(AnnouncementVerdict verdict) => _received[(int)verdict]++;
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Durability.Wal;
@@ -71,10 +70,9 @@ internal sealed class EpochFile(IFileSystem files, string directory, ulong clust
         return Parse(text, path);
     }
 
-    private string ToText(VotingEpoch epoch) => ChecksummedText.AddChecksum(string.Create(
-        CultureInfo.InvariantCulture,
+    private string ToText(VotingEpoch epoch) => ChecksummedText.AddChecksum(
         $"{Title} {Format}\ncluster {clusterId:x16}\nformation {epoch.Formation.Salt:x16}\n"
-        + $"founded {epoch.Formation.FoundedMs}\ncounter {epoch.Counter}\n"));
+        + $"founded {epoch.Formation.FoundedMs}\ncounter {epoch.Counter}\n");
 
     private VotingEpoch Parse(string text, string path)
     {
@@ -83,7 +81,8 @@ internal sealed class EpochFile(IFileSystem files, string directory, ulong clust
         if (FormatVersions.ReadFromText(text, Title, Format, "the epoch file", path) != Format || lines.Length != 7
             || ChecksummedText.ParseHex(lines[1], "cluster ") is not { } cluster
             || ChecksummedText.ParseHex(lines[2], "formation ") is not { } formation
-            || ParseDecimal(lines[3], "founded ") is not { } founded || ParseDecimal(lines[4], "counter ") is not { } counter)
+            || ChecksummedText.ParseNumber<long>(lines[3], "founded ") is not { } founded
+            || ChecksummedText.ParseNumber<long>(lines[4], "counter ") is not { } counter)
         {
             throw CreateCorruptionError(path);
         }
@@ -94,12 +93,6 @@ internal sealed class EpochFile(IFileSystem files, string directory, ulong clust
                 $"The data directory {directory} belongs to cluster {cluster:x16}, but this node belongs to cluster {clusterId:x16}. "
                 + "Correct node.data-dir or cluster.id.");
     }
-
-    private static long? ParseDecimal(string line, string label) =>
-        line.StartsWith(label, StringComparison.Ordinal)
-        && long.TryParse(line.AsSpan(label.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            ? number
-            : null;
 
     private static DataDirectoryException CreateCorruptionError(string path) => new(
         $"The file {path} is corrupt: its checksum does not match. It contains the latest epoch that this node knew. "

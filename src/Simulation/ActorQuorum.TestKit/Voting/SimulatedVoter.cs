@@ -21,7 +21,6 @@ internal sealed class SimulatedVoter(
     private const ulong ClusterId = 0xC0457A47;
     private const string DataDirectory = "data";
     private const long UnixTimeAtStartMs = 1_700_000_000_000;
-    private const int TurnMessages = 1024;
     private DriftingClock _clock = new(simulation);
     private SimulatedProcess? _process;
     private EpochFile? _epochs;
@@ -98,7 +97,7 @@ internal sealed class SimulatedVoter(
         var discovery = new PeerDiscovery(endpoint, ClusterId, self, NullLogger.Instance, new(_clock, TimeSpan.FromSeconds(1)));
         var actors = Actors = endpoint.Actors = VotingActors.Start(CreateActorHost(process), new()
         {
-            Options = options, Epochs = _epochs, Peers = endpoint.Peers, Discovery = discovery, TurnMessages = TurnMessages,
+            Options = options, Epochs = _epochs, Peers = endpoint.Peers, Discovery = discovery,
             Logger = NullLogger.Instance, Stopped = stop => OnStopped(process, stop),
         });
         network.Join(endpoint);
@@ -140,7 +139,7 @@ internal sealed class SimulatedVoter(
     /// </summary>
     private ActorHost CreateActorHost(SimulatedProcess process)
     {
-        var actorHost = process.CreateActorHost(TurnMessages, _ => DiskLatency);
+        var actorHost = process.CreateActorHost(VotingActors.TurnMessages, _ => DiskLatency);
         var limitTurn = actorHost.LimitTurn!;
         actorHost.LimitTurn = waiting =>
         {

@@ -14,7 +14,7 @@ public sealed class EpochActorTests
     private readonly IActorRef _actor;
 
     public EpochActorTests() =>
-        _actor = _fixture.Context.Storage = _fixture.Context.Start("storage", () => new EpochActor(_fixture.Context, Store, _disk, 100));
+        _actor = _fixture.Context.Storage = _fixture.Context.Start("storage", () => new EpochActor(_fixture.Context, Store, _disk));
 
     private MemoryEpochStore Store { get; } = new();
 

@@ -20,7 +20,7 @@ public sealed class VotingNodeActorTests
     {
         Discovery = new(new NoBroadcast(), 1, ActorFixture.Self, NullLogger.Instance, new(TimeProvider.System, TimeSpan.FromSeconds(10)));
         var schedule = new AnnouncementSchedule(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5), seed: 1);
-        _actor = _fixture.Context.Start("node", () => new VotingNodeActor(_fixture.Context, _view, Discovery, schedule, _stops.Add, 100));
+        _actor = _fixture.Context.Start("node", () => new VotingNodeActor(_fixture.Context, _view, Discovery, schedule, _stops.Add));
     }
 
     private PeerDiscovery Discovery { get; }
