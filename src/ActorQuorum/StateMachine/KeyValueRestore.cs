@@ -104,7 +104,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         {
             var known = values.FindCurrent(key);
             var newest = ReadVersions(source, known?.Key ?? key, known, import: null);
-            builder.Add(newest.Key, newest);
+            builder.Add(newest);
         }
 
         CheckLiveKeyCount(source, builder.Live);

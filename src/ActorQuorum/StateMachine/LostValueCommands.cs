@@ -51,12 +51,12 @@ internal sealed class LostValueCommands(StoreState state, CurrentCommand current
         foreach (var (key, revision) in values)
         {
             // Skip a version that compaction has already made unreadable.
-            if (!index.TryFind(key, Math.Max(revision, before.Compacted.For(key)), out var lost) || lost.Newest.ModRevision != revision)
-                continue;
+            var lost = index.FindLive(key, Math.Max(revision, before.Compacted.For(key)));
+            if (lost?.ModRevision != revision) continue;
 
             // The successor is the version that replaced the lost one. If there is none, the delete in the next revision will replace it.
             var successor = index.Versions(key).TakeWhile(version => version.ModRevision > revision).LastOrDefault();
-            if (successor is null) newest.Add(lost.Newest);
+            if (successor is null) newest.Add(lost);
             oldestKept = Math.Max(oldestKept, successor?.ModRevision ?? before.Revision + 1);
         }
 

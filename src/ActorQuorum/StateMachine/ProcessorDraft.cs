@@ -60,7 +60,7 @@ internal sealed class ProcessorDraft(KeyIndexRoot root, long revision, Processor
         foreach (var write in logged.Writes)
         {
             if (!write.IsDelete) _keys.Put(write.Key.Span, write.Value.Memory, _revision + 1);
-            else if (_keys.TryFind(write.Key.Span, out var found)) _keys.Delete(found.Newest, _revision + 1);
+            else if (_keys.FindLive(write.Key.Span) is { } found) _keys.Delete(found, _revision + 1);
         }
 
         EndRevision();

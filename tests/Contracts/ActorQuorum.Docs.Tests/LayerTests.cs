@@ -67,8 +67,7 @@ public sealed partial class LayerTests
     [Fact]
     public void Requests_know_the_key_index_only_through_its_interface()
     {
-        string[] contract =
-            ["IKeyReader", "KeyReaderExtensions", "IKeyIndex", "IndexSlot", "LiveKeys", "KeySizes", "StoredBytes", "Lease", "LeaseTable"];
+        string[] contract = ["IKeyReader", "IKeyIndex", "LiveKeys", "KeySizes", "StoredBytes", "Lease", "LeaseTable"];
         string[] index = ["StateMachine/Lsm", "StateMachine/Lsm/SortedRuns", "StateMachine/Lsm/Merges"];
         string[] owners = ["StateMachine", "StateMachine/Snapshots", "StateMachine/Views", "StateMachine/Watches", .. index];
 

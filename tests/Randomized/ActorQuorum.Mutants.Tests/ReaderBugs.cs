@@ -33,8 +33,8 @@ public sealed class ReaderBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(View, "compacted.Watermark != Watermark;", "compacted.Value < Compacted;")),
         Bug("donor does not read its value files",
             new Edit(Node + "Actors/Values/ValueRepairer.cs",
-                "found.Newest.ModRevision != wanted.Revision",
-                "found.Newest.ModRevision != wanted.Revision || found.Newest.Reference is not null"))
+                "found.ModRevision != wanted.Revision",
+                "found.ModRevision != wanted.Revision || found.Reference is not null"))
             with { Faults = ["DamageValues"] },
     ];
 

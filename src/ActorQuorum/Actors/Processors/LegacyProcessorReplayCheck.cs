@@ -123,7 +123,7 @@ internal sealed class LegacyProcessorReplayCheck(
     }
 
     private long? FindModRevision(ReadOnlySpan<byte> key, long revision) =>
-        store.Index.TryFind(key, Math.Clamp(revision, 1, _lastRevision), out var found) ? found.Newest.ModRevision : null;
+        store.Index.FindLive(key, Math.Clamp(revision, 1, _lastRevision))?.ModRevision;
 }
 
 /// <summary>Stops a node whose log replay would lose conditional writes, because a handler has changed.</summary>

@@ -27,7 +27,7 @@ internal static class BlockedLockJoin
         // Only the memtable is read, so that this never waits for the disk. The keys of a contended lock are recent, so they are there.
         var name = UnsafeByteOperations.UnsafeWrap(awaitedLock);
         using var keys = view.ScanMemtable(LockQueueScanner.GetKeys(name));
-        return keys.MoveNext() && LockWaiterKey.Matches(name, keys.Current.Key, keys.Current.Newest.Lease);
+        return keys.MoveNext() && LockWaiterKey.Matches(name, keys.Current.Key, keys.Current.Lease);
     }
 
     private static ReadOnlyMemory<byte> ReadAwaitedLock(ReadOnlyMemory<byte> txn)

@@ -64,7 +64,7 @@ internal sealed class KeyPrefetch(ReplicaView replica)
                 var puts = FindPuts(entry);
                 foreach (var put in puts.Take(keysLeft))
                     if (PutFields.Read(put, out var fields) is null)
-                        index.TryFind(fields.Key.Span, out _);
+                        index.FindLive(fields.Key.Span);
 
                 // An entry with nothing to fetch also counts as done. Otherwise each job would parse it again.
                 _fetchedIndex = entry.Index;

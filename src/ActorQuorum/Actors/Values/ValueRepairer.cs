@@ -285,9 +285,9 @@ internal sealed class ValueRepairServer(
     {
         try
         {
-            if (!view.Keys.TryFind(wanted.Key.Span, wanted.Revision, out var found) || found.Newest.ModRevision != wanted.Revision)
+            if (view.Keys.FindLive(wanted.Key.Span, wanted.Revision) is not { } found || found.ModRevision != wanted.Revision)
                 return new(default, IsCompacted: view.Revision >= wanted.Revision);
-            return new(found.Newest.Read(fillsCache: false)[Math.Min(wanted.Offset, found.Newest.ValueLength)..], IsCompacted: false);
+            return new(found.Read(fillsCache: false)[Math.Min(wanted.Offset, found.ValueLength)..], IsCompacted: false);
         }
         catch (ValueUnavailableException failure)
         {

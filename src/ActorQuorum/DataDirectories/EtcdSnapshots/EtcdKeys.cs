@@ -100,7 +100,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         foreach (var stored in sorted)
         {
             var newest = stored.Lease == 0 || leases.ContainsKey(stored.Lease) ? stored : WithoutLease(stored);
-            builder.Add(newest.Key, newest);
+            builder.Add(newest);
             if (newest.IsLive) LargestBytes = Math.Max(LargestBytes, newest.Key.Length + newest.ValueLength);
         }
 

@@ -29,10 +29,8 @@ internal interface IKeyReader
     /// <summary>Returns an upper bound for the memory that a version occupies because it was loaded from disk.</summary>
     long MeasureLoaded(KeyVersion version);
 
-    bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found);
-
-    /// <summary>Returns false if the key did not exist at the revision.</summary>
-    bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found);
+    /// <summary>Returns a key's version at a revision, or null if the key did not exist then.</summary>
+    KeyVersion? FindLive(ReadOnlySpan<byte> key, long revision = Newest);
 
     /// <summary>Counts keys without visiting them.</summary>
     int Count(KeyInterval interval);
@@ -78,10 +76,10 @@ internal interface IKeyReader
 internal interface IKeyIndex : IKeyReader
 {
     /// <summary>
-    /// Puts a key and returns its previous version, or null. Set <paramref name="isFinal"/>, which allows an in-place update, only if the
-    /// put will not be reverted and this index is the store's own rather than a copy-on-write fork.
+    /// Puts a key. Set <paramref name="isFinal"/>, which allows an in-place update, only if the put will not be reverted and this index is
+    /// the store's own rather than a copy-on-write fork.
     /// </summary>
-    KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false);
+    void Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false);
 
     /// <summary>Allocates buffers for values of these lengths. Fill them, and put them in the current revision.</summary>
     Memory<byte>[] AllocateValues(List<int> lengths);
@@ -121,11 +119,4 @@ internal interface IKeyIndex : IKeyReader
 
     /// <summary>Undoes the revision in progress, which began after the view was frozen.</summary>
     void Revert(IKeyReader frozen);
-}
-
-internal static class KeyReaderExtensions
-{
-    public static KeyVersion? FindLive<TIndex>(this TIndex index, ReadOnlySpan<byte> key)
-        where TIndex : IKeyReader =>
-        index.TryFind(key, out var found) ? found.Newest : null;
 }

@@ -23,7 +23,6 @@ internal sealed class KeyIndex : IKeyIndex
     private readonly DeferredTrees _deferred = new();
     private IndexNode _root = new IndexLeaf(generation: 0);
     private long _generation;
-    private int _live;
     private StoredBytes _treeBytes;
 
     // These fields are used only in a fork: the state that it was forked from, the options for range tombstones, and whether it has frozen
@@ -40,7 +39,7 @@ internal sealed class KeyIndex : IKeyIndex
     public KeyIndex(IndexNode root, int live, KeySizes sizes, KeyHistory history, LeaseTable leases)
     {
         _root = root;
-        _live = live;
+        Live = live;
         Sizes = sizes;
         History = history;
         Leases = leases;
@@ -88,7 +87,7 @@ internal sealed class KeyIndex : IKeyIndex
     public List<KeyVersion> Unwritten { get; } = [];
 
     /// <summary>The current root, valid only until the next edit. Use <see cref="Freeze"/> to get an immutable root.</summary>
-    public KeyIndexRoot Current => new(_root, _live, Leases, Sizes)
+    public KeyIndexRoot Current => new(_root, Live, Leases, Sizes)
     {
         Older = Older, TreeBytes = TreeBytes, MeasuredAt = MeasuredAt,
         History = History, Revision = History.Revision, Oldest = History.Oldest, Journals = Journals,
@@ -97,16 +96,14 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>The leases. Edits keep each lease's set of attached keys up to date.</summary>
     public LeaseTable Leases { get; set; } = LeaseTable.Empty;
 
-    public int Live => _live;
+    public int Live { get; private set; }
 
     public TreeCompactor Compactor => field ??= new(this);
 
     /// <inheritdoc cref="DeferredTrees.BuiltBytes"/>
     public long DeferredBytes => _deferred.BuiltBytes;
 
-    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => Current.TryFind(key, out found);
-
-    public bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found) => Current.TryFind(key, revision, out found);
+    public KeyVersion? FindLive(ReadOnlySpan<byte> key, long revision = IKeyReader.Newest) => Current.FindLive(key, revision);
 
     public int Count(KeyInterval interval) => Current.Count(interval);
 
@@ -142,11 +139,9 @@ internal sealed class KeyIndex : IKeyIndex
         return Current with { HidesLaterPuts = hidesLaterPuts, Deferred = deferred };
     }
 
-    public void Revert(IKeyReader frozen) => Revert((KeyIndexRoot)frozen);
-
-    private void Revert(KeyIndexRoot frozen)
+    public void Revert(IKeyReader frozen)
     {
-        CopyStateFrom(frozen);
+        CopyStateFrom((KeyIndexRoot)frozen);
         History.Undo();
         while (Unwritten is [.., var last] && last.ModRevision > History.Revision) Unwritten.RemoveAt(Unwritten.Count - 1);
     }
@@ -158,7 +153,7 @@ internal sealed class KeyIndex : IKeyIndex
     public KeyIndex Fork(ValueStoreOptions? rangeDeleteOptions = null)
     {
         _generation++;
-        return new(_root, _live, Sizes, new(), Leases)
+        return new(_root, Live, Sizes, new(), Leases)
         {
             _generation = _generation, _treeBytes = _treeBytes, _parent = Current, Older = Older, Journals = Journals,
             _rangeDeleteOptions = Older.IsEmpty ? null : rangeDeleteOptions,
@@ -191,7 +186,7 @@ internal sealed class KeyIndex : IKeyIndex
         Unwritten.AddRange(fork.Unwritten);
     }
 
-    public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false) =>
+    public void Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false) =>
         Apply(new(key, revision, _generation, Older) { Value = value, Lease = lease, IsInPlace = isFinal && HasFiles });
 
     /// <summary>Returns the live version of a key in the older layers, or null if there is none, or if the tree has the key.</summary>
@@ -253,9 +248,6 @@ internal sealed class KeyIndex : IKeyIndex
         ? new(current.Key, revision, _generation, Older) { KeepsValue = true, Lease = lease, Previous = current }
         : new(current.Key, revision, _generation, Older) { Value = current.Value, Lease = lease, Previous = current });
 
-    /// <summary>Deletes a live key by adding a tombstone.</summary>
-    public void Delete(ReadOnlySpan<byte> key, long revision) => Apply(new(key, revision, _generation, Older) { IsDelete = true });
-
     public void Delete(KeyVersion current, long revision) =>
         Apply(new(current.Key, revision, _generation, Older) { IsDelete = true, Previous = current });
 
@@ -293,7 +285,7 @@ internal sealed class KeyIndex : IKeyIndex
     public void Replace(ImmutableArray<ILayer> inputs, ImmutableArray<ILayer> outputs)
     {
         Older = Older.Replace(inputs, outputs);
-        Invariant.Check(_live == Older.NetKeys + _root.Counts.Net, $"the index counts {_live} keys, but its layers have another number");
+        Invariant.Check(Live == Older.NetKeys + _root.Counts.Net, $"the index counts {Live} keys, but its layers have another number");
     }
 
     /// <summary>
@@ -321,7 +313,7 @@ internal sealed class KeyIndex : IKeyIndex
     private void CopyStateFrom(KeyIndexRoot root)
     {
         _root = root.Node;
-        _live = root.Live;
+        Live = root.Live;
         _treeBytes = root.TreeBytes;
         Leases = root.Leases;
         Sizes = root.Sizes;
@@ -356,7 +348,7 @@ internal sealed class KeyIndex : IKeyIndex
         Older = earlier is null
             ? Older.WithNewest(new RangeTombstone(revision, leaseId, [.. builder.Spans]))
             : Older.From(1).WithNewest(earlier.With(builder.Spans));
-        _live -= builder.Count;
+        Live -= builder.Count;
         Sizes = builder.Sizes;
         Leases = Leases.WithoutKeys(builder.KeysByLease);
         if (builder.HasJournalKeys) Journals = new(Journals.Compacted, revision, revision);
@@ -389,20 +381,19 @@ internal sealed class KeyIndex : IKeyIndex
 
     private void StartHistory(long revision) => History = new([], revision, History.Oldest) { Start = revision, Gaps = History.Gaps };
 
-    private KeyVersion? Apply(TreeEdit edit)
+    private void Apply(TreeEdit edit)
     {
         _root = edit.ApplyTo(_root);
         var added = edit.Added;
         History.Add(added);
         if (Sizes.BelongsOnDisk(added) && !edit.KeepsValue) Unwritten.Add(added);
         VersionsWritten++;
-        _live += edit.Delta.Net;
+        Live += edit.Delta.Net;
         Sizes = Sizes.With(added, edit.Previous);
         _treeBytes += Sizes.Measure(added, withKey: added.Older is null);
         if (CompactionWatermark.IsJournal(added.Key))
             Journals = new(Journals.Compacted, added.ModRevision, edit.IsDelete ? added.ModRevision : Journals.LastDelete);
         var leaseBefore = edit.Previous?.Lease ?? 0;
         if (leaseBefore != added.Lease) Leases = Leases.Move(added.Key, leaseBefore, added.Lease);
-        return edit.Previous;
     }
 }

@@ -18,20 +18,20 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
 
     public KeySizes Sizes { get; private set; } = new() { MinDiskBytes = minDiskBytes };
 
-    /// <summary>Adds a key, which must be greater than all keys before it.</summary>
-    public void Add(byte[] key, KeyVersion newest)
+    /// <summary>Adds the versions of a key, which must be greater than all keys before it.</summary>
+    public void Add(KeyVersion newest)
     {
         if (_leaf.Count == IndexNode.Capacity)
         {
             CloseLeaf();
         }
 
-        _leaf.Insert(_leaf.Count, new IndexSlot(key, newest));
+        _leaf.Insert(_leaf.Count, new IndexSlot(newest.Key, newest));
         Live += newest.IsLive ? 1 : 0;
         for (var version = newest; version is not null; version = version.Older) Sizes = Sizes.With(version, version.Older);
         if (newest.Lease == 0) return;
         if (!_keysByLease.TryGetValue(newest.Lease, out var keys)) _keysByLease[newest.Lease] = keys = [];
-        keys.Add(key);
+        keys.Add(newest.Key);
     }
 
     public Dictionary<long, int> CountKeysByLease() => _keysByLease.ToDictionary(lease => lease.Key, lease => lease.Value.Count);

@@ -106,8 +106,12 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// <summary>The tree and all layers below it.</summary>
     public LayerStack AllLayers => Older.WithNewest(new Memtable(this));
 
-    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) =>
-        IsFound(GetVisible(Node.Find(key)) ?? Older.RowCache.Find(key), out found);
+    public KeyVersion? FindLive(ReadOnlySpan<byte> key, long revision = Newest)
+    {
+        var inTree = GetVisible(Node.Find(key));
+        var found = revision == Newest ? inTree ?? Older.RowCache.Find(key) : inTree?.At(revision) ?? Older.Find(key, revision);
+        return found is { IsLive: true } ? found : null;
+    }
 
     /// <summary>
     /// Given a key's newest version in the tree, returns the version that is visible to this root. See <see cref="TreeEdit.IsInPlace"/>.
@@ -115,14 +119,9 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     [return: NotNullIfNotNull(nameof(newest))]
     public KeyVersion? GetVisible(KeyVersion? newest) => HidesLaterPuts ? newest?.At(Revision) : newest;
 
-    public bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found) =>
-        revision == Newest
-            ? TryFind(key, out found)
-            : IsFound(GetVisible(Node.Find(key))?.At(revision) ?? Older.Find(key, revision), out found);
-
     public int Count(KeyInterval interval)
     {
-        if (interval.IsSingle) return TryFind(interval.Start.Span, out _) ? 1 : 0;
+        if (interval.IsSingle) return FindLive(interval.Start.Span) is null ? 0 : 1;
         if (interval.IsOpen) return Math.Max(0, Live - Node.CountBelow(interval.Start.Span) - Older.CountBelow(interval.Start.Span));
         var inTree = Node.CountBelow(interval.RangeEnd.Span) - Node.CountBelow(interval.Start.Span);
         if (Older.IsEmpty || Older.KnownEmptyRanges.Contains(interval)) return Math.Max(0, inTree);
@@ -141,8 +140,8 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         {
             keyBytes += scan.Current.Key.Length;
             if (keyBytes > MaxListedKeyBytes) return null;
-            found[count++] = scan.Current.Newest;
-            hasOlderKey |= scan.Current.Newest.ModRevision <= LayersRevision;
+            found[count++] = scan.Current;
+            hasOlderKey |= scan.Current.ModRevision <= LayersRevision;
         }
 
         // If the scan reached the end of the range without finding a key in the older layers, call Count for its side effect: it caches
@@ -175,7 +174,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     public LiveKeys Scan(KeyInterval interval, long revision = Newest)
     {
         if (Older.IsEmpty) return new(this, interval, revision);
-        if (interval.IsSingle) return new(TryFind(interval.Start.Span, revision, out var found) ? [found.Newest] : []);
+        if (interval.IsSingle) return new(FindLive(interval.Start.Span, revision) is { } found ? [found] : []);
         if (revision == Newest && Older.KnownEmptyRanges.Contains(interval)) return new(this, interval, revision);
         var keys = KeyRange.Of(interval);
         return new(revision == Newest ? AllLayers.ScanNewest(keys) : AllLayers.ScanAt(keys, revision));
@@ -225,10 +224,4 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
 
     /// <summary>Returns the size of the history after <see cref="Oldest"/>. It depends only on the content of the store.</summary>
     public StoredBytes MeasureHistory() => AllLayers.MeasureHistory(Oldest);
-
-    private static bool IsFound(KeyVersion? version, out IndexSlot found)
-    {
-        found = version is null ? default : new(version.Key, version);
-        return version is { IsLive: true };
-    }
 }

@@ -12,9 +12,6 @@ namespace ActorQuorum.StateMachine.Lsm;
 /// </summary>
 internal ref struct LiveKeys
 {
-    // The tree never gets this deep: even with half-full nodes (16 entries), eight levels hold over four billion keys.
-    private const int DepthLimit = 12;
-
     private readonly KeyInterval _interval;
     private readonly long _revision;
 
@@ -23,7 +20,8 @@ internal ref struct LiveKeys
     /// </summary>
     private readonly long _lastVisible;
     private readonly IEnumerator<KeyVersion?>? _merged;
-    private Path _path;
+    // The tree never gets this deep: even with half-full nodes (16 entries), eight levels hold over four billion keys.
+    private InlineArray12<Step> _path;
     private int _depth;
     private IndexLeaf _leaf;
     private int _slot;
@@ -50,12 +48,11 @@ internal ref struct LiveKeys
         }
 
         _leaf = (IndexLeaf)node;
-        var slot = _leaf.Search(interval.Start.Span);
-        _slot = (slot >= 0 ? slot : ~slot) - 1;
+        _slot = _leaf.CountSlotsBelow(interval.Start.Span) - 1;
     }
 
-    /// <summary>The key that <see cref="MoveNext"/> found, with its version at the scan's revision.</summary>
-    public readonly IndexSlot Current => new(_found!.Key, _found);
+    /// <summary>The version, at the scan's revision, of the key that <see cref="MoveNext"/> found.</summary>
+    public readonly KeyVersion Current => _found!;
 
     /// <summary>The number of newer versions and tombstones skipped while scanning an old revision.</summary>
     public long SkippedVersions { get; private set; }
@@ -119,55 +116,30 @@ internal ref struct LiveKeys
     private readonly bool IsBeyond(byte[] key) =>
         _interval.IsSingle ? !key.AsSpan().SequenceEqual(_interval.Start.Span) : _interval.IsBeyond(key);
 
+    /// <summary>Continues the depth-first walk to the next leaf that has a key to visit.</summary>
     private bool NextLeaf()
     {
         while (_depth > 0)
         {
             var step = _path[--_depth];
-            if (FindChildToVisit(step.Branch, step.At + 1) is { } at)
+            var at = step.At + 1;
+            if (at == step.Branch.Count) continue;
+            _path[_depth++] = step with { At = at };
+            var child = step.Branch.Children[at];
+            if (IsNewest && child.Counts.Live == 0) continue;
+            if (child.Node is IndexLeaf leaf)
             {
-                Descend(step.Branch, at);
+                _leaf = leaf;
+                _slot = 0;
                 return true;
             }
+
+            _path[_depth++] = new Step((IndexBranch)child.Node, At: -1);
         }
 
         return false;
     }
 
-    private void Descend(IndexBranch branch, int at)
-    {
-        _path[_depth++] = new Step(branch, at);
-        var node = branch.Children[at].Node;
-        while (node is IndexBranch inner)
-        {
-            // The subtree contains a key to visit, so at least one of its children does too.
-            at = FindChildToVisit(inner, 0)!.Value;
-            _path[_depth++] = new Step(inner, at);
-            node = inner.Children[at].Node;
-        }
-
-        _leaf = (IndexLeaf)node;
-        _slot = 0;
-    }
-
-    private readonly int? FindChildToVisit(IndexBranch branch, int from)
-    {
-        for (var i = from; i < branch.Count; i++)
-        {
-            if (!IsNewest || branch.Children[i].Counts.Live > 0)
-            {
-                return i;
-            }
-        }
-
-        return null;
-    }
-
+    /// <summary>A branch on the path to the current leaf, and the last of its children that the walk has reached.</summary>
     private readonly record struct Step(IndexBranch Branch, int At);
-
-    [InlineArray(DepthLimit)]
-    private struct Path
-    {
-        private Step _first;
-    }
 }

@@ -70,7 +70,7 @@ internal static class TreeReads
         }
     }
 
-    private static int CountSlotsBelow(IndexLeaf leaf, ReadOnlySpan<byte> key)
+    public static int CountSlotsBelow(this IndexLeaf leaf, ReadOnlySpan<byte> key)
     {
         var slot = leaf.Search(key);
         return slot >= 0 ? slot : ~slot;

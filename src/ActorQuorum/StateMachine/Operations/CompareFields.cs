@@ -105,14 +105,14 @@ internal struct CompareFields : IWireFields
     {
         if (Interval.IsSingle)
         {
-            return index.TryFind(_key.Span, out var found) ? Holds(found.Newest) : HoldsWithoutKey;
+            return index.FindLive(_key.Span) is { } found ? Holds(found) : HoldsWithoutKey;
         }
 
         var hasKeys = false;
-        foreach (var slot in index.Scan(Interval))
+        foreach (var version in index.Scan(Interval))
         {
             hasKeys = true;
-            if (!Holds(slot.Newest))
+            if (!Holds(version))
             {
                 return false;
             }

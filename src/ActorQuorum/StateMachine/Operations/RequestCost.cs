@@ -178,7 +178,7 @@ internal ref struct RequestCost(IKeyReader index, long currentRevision, long max
         var (count, sizeBytes) = (0L, 0L);
         using var scan = index.Scan(range.Interval, range.Revision > 0 ? range.Revision : IKeyReader.Newest);
         for (; count / 2 < range.Limit && scan.MoveNext(); count++)
-            sizeBytes += index.MeasureLoaded(scan.Current.Newest);
+            sizeBytes += index.MeasureLoaded(scan.Current);
         return count <= range.Limit || sizeBytes <= MaxLoadedBytes;
     }
 
@@ -193,7 +193,7 @@ internal ref struct RequestCost(IKeyReader index, long currentRevision, long max
     {
         using var scan = count is { } known ? index.ScanCounted(interval, known) : index.Scan(interval, revision);
         for (var visited = 0L; (limit <= 0 || visited < limit) && scan.MoveNext(); visited++)
-            if (!TryCharge(keys: 1, scan.Current.Key.Length + (readsValues ? scan.Current.Newest.ValueLength : 0))) return false;
+            if (!TryCharge(keys: 1, scan.Current.Key.Length + (readsValues ? scan.Current.ValueLength : 0))) return false;
 
         // Charge the old versions that the scans have skipped, except for the scan that skipped the most. A transaction with only one read
         // of a long history therefore never exceeds the limit for that reason.

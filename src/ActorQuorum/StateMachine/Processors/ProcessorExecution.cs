@@ -110,7 +110,7 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
         foreach (var (key, newest) in outcome)
         {
             if (newest is not null) index.Put(key.Span, newest.Value, revision + 1);
-            else if (index.TryFind(key.Span, out var old)) index.Delete(old.Newest, revision + 1);
+            else if (index.FindLive(key.Span) is { } old) index.Delete(old, revision + 1);
             else continue;
             hasChanged = true;
         }

@@ -134,7 +134,7 @@ public sealed class ProcessorTransaction
         return new LazyRange(Guard(new List<KeyVersion>(), (index, found) =>
         {
             using var scan = index.Scan(range.Interval);
-            for (; found.Count < limit && scan.MoveNext(); found.Add(scan.Current.Newest)) Charge();
+            for (; found.Count < limit && scan.MoveNext(); found.Add(scan.Current)) Charge();
             return found;
         }), this);
     }

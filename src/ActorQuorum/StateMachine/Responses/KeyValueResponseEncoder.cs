@@ -25,9 +25,9 @@ internal static class KeyValueResponseEncoder
     private const int MaxPageKeys = 2048;
     private const int MaxPageKeyBytes = 256 << 10;
 
-    public static long GetSize(in IndexSlot slot, bool keysOnly) => WireWriter.LengthFieldSize(MessageSize(slot, keysOnly));
+    public static long GetSize(KeyVersion version, bool keysOnly) => WireWriter.LengthFieldSize(MessageSize(version, keysOnly));
 
-    public static EncodedResponse Put(in IndexSlot previous, MemoryBudget? memory)
+    public static EncodedResponse Put(KeyVersion previous, MemoryBudget? memory)
     {
         var size = GetSize(previous, keysOnly: false);
         if (!TryAllocate(size, memory, out var payload))
@@ -71,21 +71,6 @@ internal static class KeyValueResponseEncoder
         return new EncodedResponse(size, payload);
     }
 
-    public static EncodedResponse Range(in IndexSlot slot, bool keysOnly, MemoryBudget? memory)
-    {
-        var size = GetSize(slot, keysOnly) + WireWriter.NumberFieldSize(1);
-        if (!TryAllocate(size, memory, out var payload))
-        {
-            return new(size, default);
-        }
-
-        using var reservation = new ResponseReservation(payload, memory);
-        var writer = new WireWriter(payload.Span);
-        Write(ref writer, 2, slot, keysOnly);
-        writer.Number(4, 1);
-        return new EncodedResponse(size, payload);
-    }
-
     /// <summary>
     /// Encodes the first <paramref name="keysToReturn"/> keys of a range, in key order. Returns null if the response would be too large.
     /// </summary>
@@ -109,9 +94,9 @@ internal static class KeyValueResponseEncoder
             var isFirst = remaining == keysToReturn;
 
             // MeasureLoaded is positive only if the index has SSTables.
-            if (isFirst && keysToReturn <= MaxPageKeys && index.MeasureLoaded(sizeScan.Current.Newest) > 0) page = new(keysToReturn);
+            if (isFirst && keysToReturn <= MaxPageKeys && index.MeasureLoaded(sizeScan.Current) > 0) page = new(keysToReturn);
             if ((keyBytes += sizeScan.Current.Key.Length) > MaxPageKeyBytes) page = null;
-            page?.Add(sizeScan.Current.Newest);
+            page?.Add(sizeScan.Current);
             size += GetSize(sizeScan.Current, fields.KeysOnly);
 
             // Extrapolate the response size from the first key, so that a long read is detected early.
@@ -148,7 +133,7 @@ internal static class KeyValueResponseEncoder
         var size = GetTrailerSize(hasMore, count);
         foreach (var version in keysToReturn)
         {
-            size += GetSize(new(version.Key, version), keysOnly);
+            size += GetSize(version, keysOnly);
         }
 
         if (size > sizeLimitBytes)
@@ -166,7 +151,7 @@ internal static class KeyValueResponseEncoder
         if (!keysOnly) StoredValue.Prefetch(keysToReturn);
         foreach (var version in keysToReturn)
         {
-            Write(ref writer, 2, new(version.Key, version), keysOnly);
+            Write(ref writer, 2, version, keysOnly);
         }
 
         WriteTrailer(ref writer, hasMore, count);
@@ -205,12 +190,11 @@ internal static class KeyValueResponseEncoder
         writer.Number(4, count);
     }
 
-    /// <summary>Writes a key and its version as an etcd <c>KeyValue</c> message in the given field.</summary>
-    public static void Write(ref WireWriter writer, int field, in IndexSlot slot, bool keysOnly)
+    /// <summary>Writes a version as an etcd <c>KeyValue</c> message in the given field.</summary>
+    public static void Write(ref WireWriter writer, int field, KeyVersion version, bool keysOnly)
     {
-        var version = slot.Newest;
-        writer.Length(field, (int)MessageSize(slot, keysOnly));
-        writer.Bytes(1, slot.Key);
+        writer.Length(field, (int)MessageSize(version, keysOnly));
+        writer.Bytes(1, version.Key);
         writer.Number(2, version.CreateRevision);
         writer.Number(3, version.ModRevision);
         writer.Number(4, version.Version);
@@ -218,11 +202,10 @@ internal static class KeyValueResponseEncoder
         writer.Number(6, version.Lease);
     }
 
-    private static long MessageSize(in IndexSlot slot, bool keysOnly)
+    private static long MessageSize(KeyVersion version, bool keysOnly)
     {
-        var version = slot.Newest;
         var valueBytes = keysOnly ? 0 : version.ValueLength;
-        return WireWriter.LengthFieldSize(slot.Key.Length)
+        return WireWriter.LengthFieldSize(version.Key.Length)
             + WireWriter.NumberFieldSize((ulong)version.CreateRevision)
             + WireWriter.NumberFieldSize((ulong)version.ModRevision)
             + WireWriter.NumberFieldSize((ulong)version.Version)

@@ -41,8 +41,8 @@ internal static class RangeResponseBuilder
 
         if (fields.Interval.IsSingle && !fields.CountOnly)
         {
-            var isFound = index.TryFind(fields.Interval.Start.Span, out var found);
-            return isFound ? KeyValueResponseEncoder.Range(found, fields.KeysOnly, memory) : default(EncodedResponse);
+            if (index.FindLive(fields.Interval.Start.Span) is not { } version) return default(EncodedResponse);
+            return KeyValueResponseEncoder.Range([version], fields.KeysOnly, hasMore: false, count: 1, long.MaxValue, memory);
         }
 
         // Fast path: if the range has only a few keys, one scan both lists and counts them.
@@ -68,15 +68,15 @@ internal static class RangeResponseBuilder
         var liveKeys = revision == IKeyReader.Newest ? index.Count(fields.Interval) : (int?)null;
         ReadMeter.Expect(liveKeys ?? 0);
         List<KeyVersion>? cached = liveKeys <= MaxCachedKeys ? [] : null;
-        foreach (var slot in liveKeys is { } known ? index.ScanCounted(fields.Interval, known) : index.Scan(fields.Interval, revision))
+        foreach (var version in liveKeys is { } known ? index.ScanCounted(fields.Interval, known) : index.Scan(fields.Interval, revision))
         {
             count++;
-            if (slot.Key.Length > MaxCachedKeyBytes) cached = null;
-            cached?.Add(slot.Newest);
-            if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields)) continue;
+            if (version.Key.Length > MaxCachedKeyBytes) cached = null;
+            cached?.Add(version);
+            if (fields.CountOnly || IsOutOfBounds(version, fields)) continue;
             matches++;
-            loadedBytes += index.MeasureLoaded(slot.Newest);
-            sizeBytes += KeyValueResponseEncoder.GetSize(slot, fields.KeysOnly);
+            loadedBytes += index.MeasureLoaded(version);
+            sizeBytes += KeyValueResponseEncoder.GetSize(version, fields.KeysOnly);
 
             // Further keys would not enlarge the sort buffer, and the size matters only for an untruncated response.
             if (liveKeys is not null && cached is null && fields.Limit > 0 && (matches - spare) / 2 >= fields.Limit) break;
@@ -133,7 +133,7 @@ internal static class RangeResponseBuilder
         KeyVersion? cutoff = null;
         while (found.Length > 0 && scan.MoveNext())
         {
-            var version = scan.Current.Newest;
+            var version = scan.Current;
             if (IsOutOfBounds(version, fields)) continue;
             if (cutoff is not null && VersionSort.Compare(version, cutoff, fields.SortTarget, isDescending) > 0) continue;
             if (filled == found.Length)

@@ -1,5 +1,4 @@
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Responses;
@@ -31,15 +30,13 @@ internal static class WatchEventEncoder
         var writer = new WireWriter(field);
         writer.Length(EventsField, (int)MessageSize(change, previous));
         writer.Number(TypeField, GetEventType(change));
-        KeyValueResponseEncoder.Write(ref writer, KeyValueField, ToSlot(change), keysOnly: false);
-        if (previous is not null) KeyValueResponseEncoder.Write(ref writer, PreviousField, ToSlot(previous), keysOnly: false);
+        KeyValueResponseEncoder.Write(ref writer, KeyValueField, change, keysOnly: false);
+        if (previous is not null) KeyValueResponseEncoder.Write(ref writer, PreviousField, previous, keysOnly: false);
     }
 
     private static long MessageSize(KeyVersion change, KeyVersion? previous) =>
-        WireWriter.NumberFieldSize(GetEventType(change)) + KeyValueResponseEncoder.GetSize(ToSlot(change), keysOnly: false)
-        + (previous is null ? 0 : KeyValueResponseEncoder.GetSize(ToSlot(previous), keysOnly: false));
+        WireWriter.NumberFieldSize(GetEventType(change)) + KeyValueResponseEncoder.GetSize(change, keysOnly: false)
+        + (previous is null ? 0 : KeyValueResponseEncoder.GetSize(previous, keysOnly: false));
 
     private static ulong GetEventType(KeyVersion change) => change.IsLive ? 0 : Delete;
-
-    private static IndexSlot ToSlot(KeyVersion version) => new(version.Key, version);
 }

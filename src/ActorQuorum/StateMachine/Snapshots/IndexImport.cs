@@ -93,7 +93,7 @@ internal sealed class IndexImport(
         if (current is not { } index || version.ModRevision > index.Revision) return null;
         try
         {
-            return index.TryFind(version.Key, version.ModRevision, out var found) ? found.Newest.Reference : null;
+            return index.FindLive(version.Key, version.ModRevision)?.Reference;
         }
         catch (ValueUnavailableException)
         {

@@ -22,14 +22,13 @@ internal static class KeyValueEdits
     /// </summary>
     public static EncodedResponse? Put(IKeyIndex index, in PutFields fields, long revision, MemoryBudget? memory, bool isFinal = false)
     {
-        IndexSlot previous = default;
-        var exists = (fields.NeedsPrevious || fields.WantsPrevious) && index.TryFind(fields.Key.Span, out previous);
-        if (fields.NeedsPrevious && !exists) return null;
+        var previous = fields.NeedsPrevious || fields.WantsPrevious ? index.FindLive(fields.Key.Span) : null;
+        if (fields.NeedsPrevious && previous is null) return null;
 
         // Read before writing, so that a value that is not available leaves nothing to undo.
-        var response = fields.WantsPrevious && exists ? KeyValueResponseEncoder.Put(previous, memory) : default;
-        var lease = fields.IgnoresLease ? previous.Newest.Lease : fields.Lease;
-        if (fields.IgnoresValue) index.KeepValue(previous.Newest, revision, lease);
+        var response = fields.WantsPrevious && previous is not null ? KeyValueResponseEncoder.Put(previous, memory) : default;
+        var lease = fields.IgnoresLease ? previous!.Lease : fields.Lease;
+        if (fields.IgnoresValue) index.KeepValue(previous!, revision, lease);
         else index.Put(fields.Key.Span, fields.Value, revision, lease, isFinal);
         return response;
     }
@@ -67,10 +66,10 @@ internal static class KeyValueEdits
     private static bool FindBatch(IKeyReader index, KeyInterval interval, List<KeyVersion> batch)
     {
         var keyBytes = 0;
-        foreach (var (key, newest) in index.Scan(interval))
+        foreach (var newest in index.Scan(interval))
         {
             batch.Add(newest);
-            if (batch.Count == KeysPerBatch || (keyBytes += key.Length) >= KeyBytesPerBatch) return false;
+            if (batch.Count == KeysPerBatch || (keyBytes += newest.Key.Length) >= KeyBytesPerBatch) return false;
         }
 
         return true;

@@ -88,7 +88,7 @@ internal sealed class TxnPath(RevisionGaps gaps)
     private static Rejection? CheckPut(in TxnOperation operation, IKeyReader index)
     {
         PutFields.Read(operation.Request, out var put);
-        return put.NeedsPrevious && !index.TryFind(put.Key.Span, out _) ? Rejection.NoSuchKey
+        return put.NeedsPrevious && index.FindLive(put.Key.Span) is null ? Rejection.NoSuchKey
             : put.Lease != 0 && index.Leases.Find(put.Lease) is null ? Rejection.NoSuchLease
             : null;
     }

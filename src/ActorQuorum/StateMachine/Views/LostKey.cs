@@ -70,8 +70,8 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
     {
         try
         {
-            return view.Keys.TryFind(version.Key, revision, out var found) && version.IsSame(found.Newest)
-                && found.Newest.Reference?.Location == version.Reference?.Location;
+            return view.Keys.FindLive(version.Key, revision) is { } found && version.IsSame(found)
+                && found.Reference?.Location == version.Reference?.Location;
         }
         catch (ValueUnavailableException)
         {

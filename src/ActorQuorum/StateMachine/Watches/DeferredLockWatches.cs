@@ -81,8 +81,7 @@ internal sealed class DeferredLockWatches
             if (total > MaxScannedKeys) return null;
 
             // The keys of a busy lock are all in the memtable, whose scan skips the former holders' tombstones much faster.
-            var (oldest, count) = index is KeyIndexRoot root ? FindOldest(new(root, keys, IKeyReader.Newest)) : (null, 0);
-            first = count == total ? oldest : FindOldest(index.Scan(keys)).Oldest;
+            first = FindOldest(index.ScanCounted(keys, total));
         }
         catch (Exception failure) when (failure is ValueUnavailableException or LongReadException)
         {
@@ -94,13 +93,11 @@ internal sealed class DeferredLockWatches
         return isExclusive ? first!.Key : null;
     }
 
-    private static (KeyVersion? Oldest, int Count) FindOldest(LiveKeys scan)
+    private static KeyVersion? FindOldest(LiveKeys keys)
     {
-        using var keys = scan;
         KeyVersion? oldest = null;
-        var count = 0;
-        for (; keys.MoveNext(); count++)
-            if (oldest is null || keys.Current.Newest.CreateRevision < oldest.CreateRevision) oldest = keys.Current.Newest;
-        return (oldest, count);
+        foreach (var version in keys)
+            if (oldest is null || version.CreateRevision < oldest.CreateRevision) oldest = version;
+        return oldest;
     }
 }

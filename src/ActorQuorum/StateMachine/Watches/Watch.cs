@@ -233,9 +233,5 @@ internal sealed class Watch : IDisposable
         }
     }
 
-    private bool IsQueueOf(ByteString lockName)
-    {
-        var queue = LockQueueScanner.GetKeys(lockName);
-        return Options.Keys.Start.Span.SequenceEqual(queue.Start.Span) && Options.Keys.RangeEnd.Span.SequenceEqual(queue.RangeEnd.Span);
-    }
+    private bool IsQueueOf(ByteString lockName) => IntervalEquality.Instance.Equals(Options.Keys, LockQueueScanner.GetKeys(lockName));
 }

@@ -46,8 +46,8 @@ internal static class MemoryCorruption
 
     /// <summary>Returns the newest value of a key, or null. Reads the index directly, because an alarm can block queries.</summary>
     public static string? Read(KeyValueStore store, string key) =>
-        store.Index.Current.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? Encoding.UTF8.GetString(slot.Newest.Value.Span) : null;
+        store.Index.Current.FindLive(Encoding.UTF8.GetBytes(key)) is { } version ? Encoding.UTF8.GetString(version.Value.Span) : null;
 
     public static uint? ReadChecksum(KeyValueStore store, string key) =>
-        store.Index.Current.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? slot.Newest.Crc : null;
+        store.Index.Current.FindLive(Encoding.UTF8.GetBytes(key))?.Crc;
 }

@@ -170,7 +170,6 @@ internal sealed class ValueInspector(SimulatedNode node)
     private bool IsInUse(KeyVersion version)
     {
         var compacted = View.Watermark.For(version.Key);
-        return version.ModRevision > compacted
-            || (View.Keys.TryFind(version.Key, compacted, out var oldest) && version.IsSame(oldest.Newest));
+        return version.ModRevision > compacted || version.IsSame(View.Keys.FindLive(version.Key, compacted));
     }
 }

@@ -3,7 +3,6 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
@@ -48,11 +47,11 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     /// <summary>
     /// Hashes the versions of one key between the view's compaction revision (<c>Watermark</c>) and its current revision.
     /// </summary>
-    private static byte[] Hash(KeyValueView view, IndexSlot keyEntry)
+    private static byte[] Hash(KeyValueView view, byte[] key)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         new KeyHasher(hash, view.Watermark, view.Revision)
-            .AddAll(view.Keys.Versions(keyEntry.Key).TakeWhile(version => version.HasKey(keyEntry.Key)));
+            .AddAll(view.Keys.Versions(key).TakeWhile(version => version.HasKey(key)));
         return hash.GetHashAndReset();
     }
 
@@ -97,8 +96,8 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
 
     private void BeginHash(SimulatedNode node, KeyValueView view)
     {
-        var expected = new Queue<(IndexSlot Slot, byte[] Hash)>();
-        foreach (var keyEntry in view.Keys.Scan(s_keys)) expected.Enqueue((keyEntry, Hash(view, keyEntry)));
+        var expected = new Queue<(byte[] Key, byte[] Hash)>();
+        foreach (var version in view.Keys.Scan(s_keys)) expected.Enqueue((version.Key, Hash(view, version.Key)));
         ReadLater(node, HashNext);
 
         void HashNext()
@@ -106,7 +105,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
             if (!expected.TryDequeue(out var next)) return;
 
             // A different hash is allowed after a compaction, because a real node then discards its hash and starts again.
-            if (!Hash(view, next.Slot).AsSpan().SequenceEqual(next.Hash) && !view.WasCompactedSince)
+            if (!Hash(view, next.Key).AsSpan().SequenceEqual(next.Hash) && !view.WasCompactedSince)
                 throw new GuaranteeViolationException(Guarantee, $"the hash of a view of {node.Name} has changed without a compaction");
             if (!view.WasCompactedSince) slowReads.Coverage.OldHashes++;
             ReadLater(node, HashNext);

@@ -135,7 +135,7 @@ internal sealed class CorruptValueWrites(Random random, bool hasIndexFiles)
                 Store.Finish(lost.Length == 0 ? Store.RejectBlocked() : Store.RejectAndDiscardLostValues(_fixture.Index, command, lost))
                     .ShouldEqual(refusal);
                 _intact.Finish(_intact.RejectAndDiscardLostValues(_fixture.Index, command, lost)).ShouldEqual(refusal);
-                Store.View.Keys.TryFind(version.Key, out _).ShouldBe(lost.Length == 0);
+                (Store.View.Keys.FindLive(version.Key) is not null).ShouldBe(lost.Length == 0);
                 LostKey.IsInUse(Store.View, version).ShouldBe(lost.Length == 0);
                 break;
             default:

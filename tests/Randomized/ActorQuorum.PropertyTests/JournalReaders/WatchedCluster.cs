@@ -63,7 +63,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
         using var scan = Node.State.Index.Scan(journal.All);
         while (scan.MoveNext())
         {
-            var put = scan.Current.Newest;
+            var put = scan.Current;
             if (put.ModRevision == revision)
                 changes.Add(new(put.Key, new(put.Key, put.Value.ToArray(), put.CreateRevision, revision, put.Version), null));
         }

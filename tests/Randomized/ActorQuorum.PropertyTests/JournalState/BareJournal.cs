@@ -40,9 +40,8 @@ internal sealed class BareJournal
     public List<KeyValue> Scan(KeyInterval interval)
     {
         List<KeyValue> found = [];
-        foreach (var slot in Store.View.Keys.Scan(interval))
+        foreach (var version in Store.View.Keys.Scan(interval))
         {
-            var version = slot.Newest;
             found.Add(new()
             {
                 Key = ByteString.CopyFrom(version.Key), Value = ByteString.CopyFrom(version.Value.Span), Version = version.Version,

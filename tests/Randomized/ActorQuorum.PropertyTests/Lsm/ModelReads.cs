@@ -47,11 +47,10 @@ internal sealed class ModelReads(Random random, KeyModel model)
             var versions = random.Pick(model.Keys.AsReadOnly());
             var key = KeyModel.ToBytes(versions[0].Key);
             var at = Math.Clamp(random.Pick(versions).Revision - random.Next(2), oldest, revision);
-            var cached = DiskReads.TryReadFromCache(
-                index, root => Tuple.Create(root.TryFind(key, out var one) ? one.Newest.ModRevision : 0));
+            var cached = DiskReads.TryReadFromCache(index, root => Tuple.Create(root.FindLive(key)?.ModRevision ?? 0));
             cached?.Item1.ShouldBe(model.Find(versions[0].Key, revision)?.Revision ?? 0);
-            (index.TryFind(key, out var slot) ? ModelVersion.Of(slot.Newest) : null).ShouldBe(model.Find(versions[0].Key, revision));
-            (index.TryFind(key, at, out slot) ? ModelVersion.Of(slot.Newest) : null).ShouldBe(model.Find(versions[0].Key, at));
+            (index.FindLive(key) is { } current ? ModelVersion.Of(current) : null).ShouldBe(model.Find(versions[0].Key, revision));
+            (index.FindLive(key, at) is { } earlier ? ModelVersion.Of(earlier) : null).ShouldBe(model.Find(versions[0].Key, at));
             if (at == oldest) continue;
             RequireSame(index.AllLayers.FindAll(key, at).Select(ModelVersion.Of), versions.Where(one => one.Revision == at),
                 "one revision");
@@ -79,7 +78,7 @@ internal sealed class ModelReads(Random random, KeyModel model)
     private static List<ModelVersion> Scan(KeyIndexRoot index, ModelRange range, long revision)
     {
         List<ModelVersion> found = [];
-        foreach (var slot in index.Scan(range.Interval, revision)) found.Add(ModelVersion.Of(slot.Newest));
+        foreach (var live in index.Scan(range.Interval, revision)) found.Add(ModelVersion.Of(live));
         return found;
     }
 
@@ -89,7 +88,7 @@ internal sealed class ModelReads(Random random, KeyModel model)
         index.Count(range.Interval).ShouldBe(expected.Count);
         RequireSame(Scan(index, range, IKeyReader.Newest), expected, "a range");
         List<ModelVersion> counted = [];
-        foreach (var slot in index.ScanCounted(range.Interval, expected.Count)) counted.Add(ModelVersion.Of(slot.Newest));
+        foreach (var live in index.ScanCounted(range.Interval, expected.Count)) counted.Add(ModelVersion.Of(live));
         RequireSame(counted, expected, "a counted range");
         var first = new KeyVersion[random.Next(1, 40)];
         if (index.TryListFirst(range.Interval, first) is not { } count) return;

@@ -106,7 +106,7 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
     {
         var number = random.Next(_length);
         var key = KeyModel.ToBytes(GetKey(number));
-        CountSteps(() => Index.TryFind(key, out _).ShouldBeTrue()).ShouldBeLessThan(MaxLookupBlocks);
+        CountSteps(() => Index.FindLive(key).ShouldNotBeNull()).ShouldBeLessThan(MaxLookupBlocks);
         CountSteps(() => Index.Count(new ModelRange("a", GetKey(number)).Interval).ShouldBe(number)).ShouldBeLessThan(MaxLookupBlocks);
         Index.TryCount(ModelRange.All.Interval, revision: 3).ShouldBe(256);
         Index.TryListFirst(ModelRange.All.Interval, new KeyVersion[10]).ShouldBe(10);

@@ -148,10 +148,10 @@ internal sealed class SnapshotInstallProperties(Random random)
     private void CheckSharing(KeyValueView old)
     {
         var known = old.Keys.Versions().ToDictionary(ModelVersion.Of);
-        foreach (var slot in _node.Store.View.Keys.Scan(ModelRange.All.Interval))
+        foreach (var live in _node.Store.View.Keys.Scan(ModelRange.All.Interval))
         {
-            if (slot.Newest.Older is null && known.TryGetValue(ModelVersion.Of(slot.Newest), out var same))
-                slot.Newest.ShouldBeSameAs(same, "both states must fit into memory");
+            if (live.Older is null && known.TryGetValue(ModelVersion.Of(live), out var same))
+                live.ShouldBeSameAs(same, "both states must fit into memory");
         }
     }
 

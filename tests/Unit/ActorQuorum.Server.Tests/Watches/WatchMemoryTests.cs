@@ -149,16 +149,16 @@ public sealed class WatchMemoryTests : WatchStreamTestBase
     private bool IsEventFreed(string key)
     {
         GC.Collect();
-        Store.Index.Current.TryFind(Encoding.UTF8.GetBytes(key), out var slot).ShouldBeTrue();
-        return Encoder.Find(new(slot.Newest, null)) is null;
+        var version = Store.Index.Current.FindLive(Encoding.UTF8.GetBytes(key)).ShouldNotBeNull();
+        return Encoder.Find(new(version, null)) is null;
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private WeakReference<KeyVersion> PutAndForget(string key, int sizeBytes)
     {
         Put(key, new string('x', sizeBytes));
-        Store.Index.Current.TryFind(Encoding.UTF8.GetBytes(key), out var slot).ShouldBeTrue();
-        return new(slot.Newest);
+        var version = Store.Index.Current.FindLive(Encoding.UTF8.GetBytes(key)).ShouldNotBeNull();
+        return new(version);
     }
 
     private static bool IsFreed(WeakReference<KeyVersion> version)

@@ -43,8 +43,8 @@ public sealed class ErasureStepTests : VirtualTimeTests
             Apply(new AwaitRepairStep(s_id, Tags: repair)).ShouldBe(ChangeResult.Done);
         }
 
-        _store.View.Keys.TryFind(s_keys.Repairs.Span, out var stored).ShouldBeTrue();
-        var repairs = Repair.DecodeAll(s_keys, stored.Newest.Value.Span);
+        var stored = _store.View.Keys.FindLive(s_keys.Repairs.Span).ShouldNotBeNull();
+        var repairs = Repair.DecodeAll(s_keys, stored.Value.Span);
         repairs.Select(repair => (int)repair.Tags).ShouldBe(Enumerable.Range(1, Repair.MaxCount));
         repairs.Select(repair => repair.Offset).ShouldBeInOrder();
     }

@@ -55,7 +55,7 @@ public sealed class IndexCostTests
 
         var readBytes = _fixture.CountReadBytes(() =>
         {
-            foreach (var slot in root.ScanCounted(keys, count)) found.Add(Encoding.UTF8.GetString(slot.Key));
+            foreach (var live in root.ScanCounted(keys, count)) found.Add(Encoding.UTF8.GetString(live.Key));
         });
 
         found.ShouldBe([ValueFixture.Key(4001), ValueFixture.Key(4002)]);
@@ -79,7 +79,7 @@ public sealed class IndexCostTests
         List<string> List(KeyIndexRoot root)
         {
             List<string> values = [];
-            foreach (var slot in root.Scan(keys)) values.Add(Encoding.UTF8.GetString(slot.Newest.Value.Span));
+            foreach (var live in root.Scan(keys)) values.Add(Encoding.UTF8.GetString(live.Value.Span));
             root.Count(keys).ShouldBe(values.Count);
             return values;
         }
@@ -102,7 +102,7 @@ public sealed class IndexCostTests
         var keys = new KeyInterval(Encoding.UTF8.GetBytes(ValueFixture.Key(4000)), Encoding.UTF8.GetBytes(ValueFixture.Key(4010)));
         var scanBytes = _fixture.CountReadBytes(() =>
         {
-            foreach (var slot in _fixture.Store.View.Index.Scan(keys)) slot.Key.ShouldNotBeEmpty();
+            foreach (var live in _fixture.Store.View.Index.Scan(keys)) live.Key.ShouldNotBeEmpty();
         });
 
         _fixture.CountReadBytes(() => _fixture.Store.View.Query(range).Error.ShouldBeNull()).ShouldBe(scanBytes);

@@ -46,7 +46,7 @@ public sealed class IndexModelTests
             if (!isDelete) live.Add(number);
             else if (!live.Remove(number)) return;
             var revision = index.History.Revision + 1;
-            if (isDelete) index.Delete(Key(number), revision);
+            if (isDelete) index.Delete(index.FindLive(Key(number))!, revision);
             else index.Put(Key(number), new byte[number % 9], revision);
             index.History.Close();
             _changes.Add((Convert.ToHexString(Key(number)), revision, !isDelete));
@@ -56,7 +56,7 @@ public sealed class IndexModelTests
         {
             var root = index.Freeze();
             index.Put(Key(7), default, root.Revision + 1);
-            if (index.TryFind(Key(live.First()), out var undone)) index.Delete(undone.Newest, root.Revision + 1);
+            if (index.FindLive(Key(live.First())) is { } undone) index.Delete(undone, root.Revision + 1);
             CompareRange(root, [0], [0], IKeyReader.Newest);
             index.Revert(root);
             (index.Live, index.Sizes).ShouldBe((live.Count, root.Sizes));
@@ -85,14 +85,14 @@ public sealed class IndexModelTests
             .Where(change => interval.Contains(Convert.FromHexString(change.Key))).OrderBy(change => change.Key, StringComparer.Ordinal)
             .ToList();
         List<(string, long, bool)> scanned = [];
-        foreach (var slot in root.Scan(interval, revision)) scanned.Add(Describe(slot.Newest));
+        foreach (var live in root.Scan(interval, revision)) scanned.Add(Describe(live));
         scanned.SequenceEqual(newest.Where(change => change.IsLive)).ShouldBeTrue();
         if (revision == IKeyReader.Newest) root.Count(interval).ShouldBe(scanned.Count);
         else if (_changes[^1].Revision - revision <= root.Count(interval))
             root.TryCount(interval, revision)
                 .ShouldBe(root is KeyIndexRoot { LosesCompactedVersions: true } or KeyIndex { HasFiles: false } ? null : scanned.Count);
         newest.Count(change =>
-            root.TryFind(Convert.FromHexString(change.Key), revision, out var found) ? Describe(found.Newest) != change : change.IsLive)
+            root.FindLive(Convert.FromHexString(change.Key), revision) is { } found ? Describe(found) != change : change.IsLive)
             .ShouldBe(0);
     }
 }

@@ -34,7 +34,7 @@ public sealed class SeriesTests
         {
             Append();
             var key = _model.Keys.ElementAt(random.Next(_model.Count));
-            if (round % 3 == 0 && _model.Remove(key)) _index.Delete(Convert.FromHexString(key), Next);
+            if (round % 3 == 0 && _model.Remove(key)) _index.Delete(_index.FindLive(Convert.FromHexString(key))!, Next);
             else _index.Put(Convert.FromHexString(key), default, _model[key] = Next, isFinal: true);
             _index.History.Close();
 
@@ -50,8 +50,8 @@ public sealed class SeriesTests
         foreach (var (root, keys) in Enumerable.Reverse(views))
         {
             List<KeyValuePair<string, long>> found = [];
-            foreach (var slot in root.Scan(StateMachine.Keys.Interval([0], [0])))
-                found.Add(new(Convert.ToHexString(slot.Key), slot.Newest.ModRevision));
+            foreach (var live in root.Scan(StateMachine.Keys.Interval([0], [0])))
+                found.Add(new(Convert.ToHexString(live.Key), live.ModRevision));
 
             found.SequenceEqual(keys).ShouldBeTrue();
             root.Count(StateMachine.Keys.Interval([0], [0x10])).ShouldBe(keys.Count(pair => pair.Key[0] == '0'));
@@ -69,7 +69,7 @@ public sealed class SeriesTests
             Append();
             var root = _index.Freeze();
             if (root.Deferred is null) frozen.Add(_index.Current.Node);
-            if (isRead) root.TryFind([1], out _);
+            if (isRead) root.FindLive([1]);
         }
 
         frozen.Count.ShouldBe(copies);

@@ -332,9 +332,9 @@ public sealed class AccessControlTests
 
     private void AddLeasedKeys(List<Need> needs, KeyAccess access, Func<long, bool> selects)
     {
-        foreach (var slot in _auth.Store.View.Keys.Scan(StoreRange.All.Interval))
-            if (slot.Newest.Lease != 0 && selects(slot.Newest.Lease))
-                needs.Add(new(access, $"{(char)slot.Key[0]}", ""));
+        foreach (var live in _auth.Store.View.Keys.Scan(StoreRange.All.Interval))
+            if (live.Lease != 0 && selects(live.Lease))
+                needs.Add(new(access, $"{(char)live.Key[0]}", ""));
     }
 
     private sealed record Need(KeyAccess Access, string Key, string End)

@@ -190,7 +190,7 @@ public sealed class CommandModelTests
         var listed = LeaseLeasesResponse.Parser.ParseFrom(Query(CommandKind.Leases, new LeaseLeasesRequest()).Payload.Span);
         listed.Leases.Select(lease => lease.ID).ShouldBe(_leases, ignoreOrder: true);
         Query(CommandKind.LeaseKeys, new LeaseTimeToLiveRequest { ID = id }).IsSuccess.ShouldBe(_leases.Contains(id));
-        foreach (var slot in Store.View.Keys.Scan(StoreRange.All.Interval)) _leases.Append(0).ShouldContain(slot.Newest.Lease);
+        foreach (var live in Store.View.Keys.Scan(StoreRange.All.Interval)) _leases.Append(0).ShouldContain(live.Lease);
     }
 
     private void RaiseAlarm()
@@ -251,7 +251,7 @@ public sealed class CommandModelTests
     private List<KeyVersion> ListKeys()
     {
         List<KeyVersion> keys = [];
-        foreach (var slot in Store.View.Keys.Scan(StoreRange.All.Interval)) keys.Add(slot.Newest);
+        foreach (var live in Store.View.Keys.Scan(StoreRange.All.Interval)) keys.Add(live);
         return keys;
     }
 

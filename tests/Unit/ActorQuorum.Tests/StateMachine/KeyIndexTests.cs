@@ -215,7 +215,7 @@ public sealed class KeyIndexTests
 
             index.Compactor.Drop(revision + 1, int.MaxValue);
             Scan(index.Freeze(), [0], [0]).ShouldBe(model.Keys);
-            model.Keys.Count(key => index.Current.TryFind(key, out IndexSlot _)).ShouldBe(model.Count);
+            model.Keys.Count(key => index.Current.FindLive(key) is not null).ShouldBe(model.Count);
         }
 
         static int ToNumber(byte[] key) => (key[0] << 16) + (key[1] << 8) + key[2];
@@ -262,8 +262,8 @@ public sealed class KeyIndexTests
             switch (kind)
             {
                 case Operation.Put:
-                    var before = index.Put(key, default, revision);
-                    (before is { IsLive: true } ? before.ModRevision : 0).ShouldBe(model.GetValueOrDefault(key));
+                    (index.FindLive(key)?.ModRevision ?? 0).ShouldBe(model.GetValueOrDefault(key));
+                    index.Put(key, default, revision);
                     model[key] = revision;
                     break;
                 case Operation.Delete when model.Remove(key):
@@ -293,10 +293,10 @@ public sealed class KeyIndexTests
     {
         root.Live.ShouldBe(content.Length);
         var at = 0;
-        foreach (var slot in root.Scan(Keys.Interval([0], [0])))
+        foreach (var live in root.Scan(Keys.Interval([0], [0])))
         {
-            slot.Key.ShouldBe(content[at].Key);
-            slot.Newest.ModRevision.ShouldBe(content[at].Revision);
+            live.Key.ShouldBe(content[at].Key);
+            live.ModRevision.ShouldBe(content[at].Revision);
             at++;
         }
 
@@ -308,16 +308,16 @@ public sealed class KeyIndexTests
             var expected = content.Count(pair => Keys.IsIn(pair.Key, start, end));
             root.Count(Keys.Interval(start, end)).ShouldBe(expected);
             Scan(root, start, end).Count.ShouldBe(expected);
-            root.TryFind(start, out var found).ShouldBe(content.Any(pair => pair.Key.SequenceEqual(start)));
+            (root.FindLive(start) is not null).ShouldBe(content.Any(pair => pair.Key.SequenceEqual(start)));
         }
     }
 
     private static List<byte[]> Scan(KeyIndexRoot root, byte[] start, byte[] rangeEnd)
     {
         var keys = new List<byte[]>();
-        foreach (var slot in root.Scan(Keys.Interval(start, rangeEnd)))
+        foreach (var live in root.Scan(Keys.Interval(start, rangeEnd)))
         {
-            keys.Add(slot.Key);
+            keys.Add(live.Key);
         }
 
         return keys;

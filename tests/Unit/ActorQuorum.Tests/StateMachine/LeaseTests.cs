@@ -165,11 +165,11 @@ public sealed class LeaseTests
             {
                 var store = new KeyValueStore();
                 foreach (var command in commands) store.Apply(1, command);
-                var slots = store.Index.Current.Scan(new(new byte[] { 0 }, new byte[] { 0 }));
+                var scan = store.Index.Current.Scan(new(new byte[] { 0 }, new byte[] { 0 }));
                 List<string> expected = [];
-                foreach (var slot in slots)
-                    if (slot.Newest.Lease != 0)
-                        expected.Add($"{slot.Newest.Lease} {Convert.ToHexString(slot.Key)}");
+                foreach (var live in scan)
+                    if (live.Lease != 0)
+                        expected.Add($"{live.Lease} {Convert.ToHexString(live.Key)}");
                 store.Index.Current.Leases.All
                     .SelectMany(lease => store.Index.Current.GetLeaseKeys(lease))
                     .Select(key => $"{key.Lease} {Convert.ToHexString(key.Key)}")

@@ -20,6 +20,9 @@ internal static class StoreHelpers
         return store;
     }
 
+    /// <summary>Deletes a live key.</summary>
+    public static void Delete(this KeyIndex index, byte[] key, long revision) => index.Delete(index.FindLive(key)!, revision);
+
     /// <summary>Lists each key in memory with its newest version, which can be a tombstone.</summary>
     public static IEnumerable<IndexSlot> All(this KeyIndexRoot index) =>
         index.Node.List(from: default, onlyHeads: false).Select(newest => new IndexSlot(newest.Key, newest));

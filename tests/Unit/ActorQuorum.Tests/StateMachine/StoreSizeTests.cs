@@ -116,7 +116,7 @@ public sealed class StoreSizeTests
     private static KeySizes RecountSizes(KeyValueStore store)
     {
         var builder = new KeyIndexBuilder();
-        foreach (var slot in store.Index.Current.All()) builder.Add(slot.Key, slot.Newest);
+        foreach (var slot in store.Index.Current.All()) builder.Add(slot.Newest);
         return builder.Sizes;
     }
 }

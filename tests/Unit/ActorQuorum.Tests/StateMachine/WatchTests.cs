@@ -347,10 +347,10 @@ public sealed class WatchTests
             _random.Shuffle(operations);
             store.Apply(1, Command.Encode(CommandKind.Txn, Do(operations))).IsSuccess.ShouldBeTrue();
             var content = new Dictionary<string, (long, string)>();
-            foreach (var slot in store.View.Index.Scan(new(new byte[] { 0 }, new byte[] { 0 })))
+            foreach (var live in store.View.Index.Scan(new(new byte[] { 0 }, new byte[] { 0 })))
                 content.Add(
-                    Encoding.Latin1.GetString(slot.Key),
-                    (slot.Newest.ModRevision, Encoding.Latin1.GetString(slot.Newest.Value.Span)));
+                    Encoding.Latin1.GetString(live.Key),
+                    (live.ModRevision, Encoding.Latin1.GetString(live.Value.Span)));
             foreach (var key in s_keys.Order(StringComparer.Ordinal))
             {
                 var (before, now) = (_content.GetValueOrDefault(key), content.GetValueOrDefault(key));

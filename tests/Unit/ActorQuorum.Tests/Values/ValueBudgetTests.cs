@@ -40,7 +40,7 @@ public sealed class ValueBudgetTests
         var index = new KeyIndexBuilder(minDiskBytes: 65);
         var value = new ValueReference(new ValueFixture().Values, Location: 0, Length: 1 << 20, Crc: 0);
         foreach (var key in Enumerable.Range(0, 2000).Select(number => Encoding.UTF8.GetBytes(ValueFixture.Key(number))))
-            index.Add(key, KeyVersion.Restored(key, revision: 1, createRevision: 1, version: 1, value, lease: 0));
+            index.Add(KeyVersion.Restored(key, revision: 1, createRevision: 1, version: 1, value, lease: 0));
         var root = index.Build(revision: 1, compacted: 1, RevisionGaps.None, leases: []).Current;
         var txn = Txns.Txn([.. Enumerable.Repeat(Txns.Value("a", Compare.Types.CompareResult.Equal, "v", "z"), passes)], []);
         TxnFields.Read(txn.ToByteArray(), out var fields).ShouldBeNull();

@@ -87,11 +87,7 @@ internal sealed class ValueFixture
 
     public string? Get(string key) => StringCommands.ReadValue(Store.View.Query(StringCommands.Get(key)));
 
-    public KeyVersion Find(string key)
-    {
-        Store.View.Index.TryFind(Encoding.UTF8.GetBytes(key), out var found).ShouldBeTrue();
-        return found.Newest;
-    }
+    public KeyVersion Find(string key) => Store.View.Index.FindLive(Encoding.UTF8.GetBytes(key)).ShouldNotBeNull();
 
     public void Compact() => Apply(StringCommands.Compact(Store.Revision))!.Error.ShouldBeNull();
 

@@ -127,7 +127,7 @@ internal static class ProjectionRetention
         // Each projection has two keys in this range: its slot and its counters.
         for (var count = 0; count < 2 * ProjectionSlot.MaxPerJournal && scan.MoveNext(); count++)
         {
-            var stored = scan.Current.Newest;
+            var stored = scan.Current;
             if (SlotKeys.FromKey(context.Keys, stored.Key) is not { } keys || stored.ValueLength > ProjectionSlot.MaxValueBytes) continue;
             try
             {

@@ -79,7 +79,7 @@ internal static class DeleteApplier
         return new(null, HasChanged: changes.Count > 0);
 
         KeyVersion? Find(ReadOnlySpan<byte> key, DeletedEntry entry) =>
-            index.TryFind(key, out var found) && (!canErase || found.Newest.CreateRevision == entry.Revision) ? found.Newest : null;
+            index.FindLive(key) is { } found && (!canErase || found.CreateRevision == entry.Revision) ? found : null;
     }
 
     /// <summary>Changes nothing if the record is missing, or if its events are already deleted.</summary>
@@ -87,7 +87,7 @@ internal static class DeleteApplier
     public static WriteOutcome Apply(this RecordTrim trim, IKeyIndex index, long revision)
     {
         var key = trim.Keys.Record(trim.Id, trim.LastSequenceNr).Span;
-        if (!index.TryFind(key, out var record) || trim.Trim(key, record.Newest.Value.Span) is not { } rest) return new(null);
+        if (index.FindLive(key) is not { } record || trim.Trim(key, record.Value.Span) is not { } rest) return new(null);
         index.Put(key, rest, revision);
         return new(null, HasChanged: true);
     }
@@ -100,6 +100,6 @@ internal static class DeleteApplier
     {
         using var scan = index.Scan(
             SharedIndexEntry.GetSearchRange(batch.Keys.Index(entry.Tag), entry.Epoch, entry.Revision, batch.Id, entry.LastSequenceNr));
-        return scan.MoveNext() ? scan.Current.Newest : null;
+        return scan.MoveNext() ? scan.Current : null;
     }
 }

@@ -20,7 +20,7 @@ internal static class JournalRoutingGuard
     /// <summary>Returns null for a journal on one cluster.</summary>
     /// <exception cref="InvalidDataException">The value is corrupt.</exception>
     public static SliceAssignment? FindAssignment(this IKeyReader index, ReadOnlySpan<byte> key) =>
-        index.TryFind(key, out var found) ? SliceAssignment.Decode(key, found.Newest.Value.Span) : null;
+        index.FindLive(key) is { } found ? SliceAssignment.Decode(key, found.Value.Span) : null;
 
     /// <summary>
     /// Rejects a read whose token does not match this cluster's share. In a sharded journal, it also rejects the reads with which a plugin
@@ -39,7 +39,7 @@ internal static class JournalRoutingGuard
         // Revision zero means that the sender does not know the map. A plugin is told apart from a tool by the shape of its read: a single
         // key, or a range that ends directly after its start key.
         var isFromPlugin = range.Interval.IsSingle || (end.Length == start.Length + 1 && end[^1] == 0);
-        return isFromPlugin && index.TryFind(GetShareKey(start, letterAt), out _) ? Misrouted : null;
+        return isFromPlugin && index.FindLive(GetShareKey(start, letterAt)) is not null ? Misrouted : null;
     }
 
     /// <summary>

@@ -64,7 +64,7 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
         // The keys of the Akka.Persistence journal are skipped, because no simulated watcher covers them.
         foreach (var keyEntry in keys)
             if (!CompactionWatermark.IsJournal(keyEntry.Key) && keyEntry.Key.Length <= MaxWatchedKeyBytes)
-                content.Add(ToText(keyEntry.Key), (keyEntry.Newest.ModRevision, ToText(keyEntry.Newest.Value.Span)));
+                content.Add(ToText(keyEntry.Key), (keyEntry.ModRevision, ToText(keyEntry.Value.Span)));
         foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
         {
             var old = _content.GetValueOrDefault(key);
