@@ -12,69 +12,50 @@ internal sealed class ChildNode(string name, ClusterFiles files, bool debug)
     /// <summary>A hidden option that <c>cluster</c> passes to its child processes, so that they exit when it does.</summary>
     public const string FollowInput = "--follow-stdin";
 
-    private readonly TaskCompletionSource _exited = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();
     private Process? _process;
-    private bool _isStopping;
-    private bool _isKilled;
+    private volatile bool _isStopping;
 
     /// <summary>Completes when the process has exited and all its output has been relayed.</summary>
-    public Task Exited => _exited.Task;
+    public Task Exited { get; private set; } = Task.CompletedTask;
 
-    /// <summary>
-    /// Starts the process from a dedicated thread. The thread must outlive the process, because Linux sends the parent-death signal
-    /// when the creating thread exits.
-    /// </summary>
-    public void Start() => new Thread(RunToEnd) { IsBackground = true, Name = name }.Start();
+    /// <summary>Starts the process before it returns. A failure to start is reported through <see cref="Exited"/>.</summary>
+    public void Start() => Exited = RunAsync();
 
     /// <summary>Asks the process to stop by closing its standard input.</summary>
     public void RequestStop()
     {
-        lock (_lock)
+        _isStopping = true;
+        try
         {
-            _isStopping = true;
-            CloseInput();
+            lock (_lock) _process?.StandardInput.Close();
+        }
+        catch (IOException)
+        {
+            // The process has already exited.
         }
     }
 
     public void Kill()
     {
-        lock (_lock)
-        {
-            // The process may not have started yet.
-            _isKilled = true;
-            if (_process is { HasExited: false } running)
-                running.Kill();
-        }
+        lock (_lock) _process?.Kill();
     }
 
-    private void RunToEnd()
+    private async Task RunAsync()
     {
         try
         {
             using var process = Process.Start(StartInfo())!;
-            lock (_lock)
-            {
-                _process = process;
-                if (_isKilled)
-                    process.Kill();
-                else if (_isStopping)
-                    CloseInput();
-            }
-
-            process.OutputDataReceived += (_, line) => Relay(line.Data);
-            process.ErrorDataReceived += (_, line) => Relay(line.Data);
-            process.BeginOutputReadLine();
-            process.BeginErrorReadLine();
-            process.WaitForExit();
+            _process = process;
+            await foreach (var line in process.ReadAllLinesAsync()) MergedLog.Relay(name, line.Content);
+            await process.WaitForExitAsync();
             lock (_lock) _process = null;
             if (!_isStopping)
                 ReportUnexpectedExit(process.ExitCode);
-            _exited.SetResult();
         }
         catch (Exception e)
         {
-            _exited.TrySetException(new CommandFailedException($"cannot run node {name}: {e.Message}", e));
+            throw new CommandFailedException($"cannot run node {name}: {e.Message}", e);
         }
     }
 
@@ -85,25 +66,10 @@ internal sealed class ChildNode(string name, ClusterFiles files, bool debug)
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
         if (OperatingSystem.IsWindows()) start.StandardOutputEncoding = start.StandardErrorEncoding = RedirectedText.Utf8;
+
+        // Closing standard input also stops the process, but not if it is hung.
+        if (OperatingSystem.IsLinux()) start.KillOnParentExit = true;
         return start;
-    }
-
-    private void CloseInput()
-    {
-        try
-        {
-            _process?.StandardInput.Close();
-        }
-        catch (IOException)
-        {
-            // The process has already exited.
-        }
-    }
-
-    private void Relay(string? line)
-    {
-        if (line is not null)
-            MergedLog.Relay(name, line);
     }
 
     private void ReportUnexpectedExit(int exitCode) => MergedLog.WriteOwnMessage(

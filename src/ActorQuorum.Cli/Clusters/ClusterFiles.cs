@@ -47,23 +47,17 @@ internal sealed class ClusterFiles(string directory)
     public IReadOnlyList<MemberContact> GetOrCreateMembers(int? nodes, int? basePort, bool tls = false)
     {
         if (!File.Exists(SharedConfig))
-            Write(Plan(nodes ?? 3, new PortPlan(basePort ?? PortPlan.DefaultBasePort)), tls);
+            Write(PortPlan.GetMembers(nodes ?? 3, basePort ?? PortPlan.DefaultBasePort), tls);
 
         var options = NodeOptionsReader.Load(GetConfigPath("n1"), null);
         var members = options.Members;
         if (tls && options.Server.Tls is null) throw Mismatch("no TLS", "no --tls");
         if (nodes is { } requestedCount && requestedCount != members.Count)
             throw Mismatch($"{members.Count} nodes", $"--nodes {members.Count}");
-        if (basePort is { } port && !Plan(members.Count, new PortPlan(port)).SequenceEqual(members))
+        if (basePort is { } port && !PortPlan.GetMembers(members.Count, port).SequenceEqual(members))
             throw Mismatch($"other ports ({members[0].ClientAddress}, ...)", "no --base-port");
         return members;
     }
-
-    private static List<MemberContact> Plan(int nodes, PortPlan ports) =>
-    [
-        .. Enumerable.Range(1, nodes).Select(number => new MemberContact(
-            $"n{number}", $"127.0.0.1:{ports.PeerPort(number)}", $"127.0.0.1:{ports.ClientPort(number)}")),
-    ];
 
     private void Write(List<MemberContact> members, bool tls)
     {

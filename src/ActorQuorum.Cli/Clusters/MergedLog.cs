@@ -12,12 +12,7 @@ internal static class MergedLog
 
     private static readonly bool s_isColoured = Palette.IsEnabled;
 
-    public static void Relay(string node, string line)
-    {
-        // A line that is not a log line, such as part of a stack trace, gets blank time and level columns, so that the node's name stays
-        // aligned.
-        Write(LogLine.TryParse(line, node, out var parsed) ? parsed : new LogLine(new string(' ', 12), "   ", node, line));
-    }
+    public static void Relay(string node, string line) => Write(LogLine.Parse(line, node));
 
     public static void WriteOwnMessage(string level, string text) =>
         Write(new LogLine(LogLine.Stamp(DateTimeOffset.Now), level, OwnLabel, text));

@@ -170,8 +170,8 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
     private void Start(string name)
     {
         var child = new ChildNode(name, files, debug);
-        lock (_lock) _children[name] = child;
         child.Start();
+        lock (_lock) _children[name] = child;
     }
 
     private void PrintHint()

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Microsoft.Win32.SafeHandles;
 
@@ -20,7 +21,6 @@ internal sealed partial class DeadlineReader
     private readonly Lock _gate = new();
     private readonly TimeSpan _grace;
     private LeaseDeadlines _deadlines;
-    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Reads the first deadlines, and keeps reading until this process exits.</summary>
     /// <param name="handle">The inherited end of the pipe.</param>
@@ -34,14 +34,8 @@ internal sealed partial class DeadlineReader
         if (TryRead(pipe)) new Thread(() => ReadToEnd(pipe)) { IsBackground = true }.Start();
     }
 
-    /// <summary>Completes when the deadlines change next.</summary>
-    public Task Changed
-    {
-        get
-        {
-            lock (_gate) return _changed.Task;
-        }
-    }
+    /// <summary>Set whenever the deadlines change.</summary>
+    public ChangeSignal Changed { get; } = new();
 
     public bool IsAtRisk => GetTimeUntilAtRisk() <= TimeSpan.Zero;
 
@@ -74,10 +68,9 @@ internal sealed partial class DeadlineReader
         {
             // End of input means that aq has died: the lease is at risk immediately, and lost after the grace period at the latest.
             _deadlines = messages.IsEmpty ? new(AtRisk: 0, Math.Min(_deadlines.Lost, graceEnd)) : messages[^1];
-            _changed.SetResult();
-            _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         }
 
+        Changed.Set();
         return !messages.IsEmpty;
     }
 

@@ -7,7 +7,7 @@ namespace ActorQuorum.Cli.Locks;
 
 /// <summary>
 /// Tracks and kills the descendants of this process on Linux, so that no process started under <c>aq lock</c> outlives the lock. This
-/// process must be a child subreaper (<c>ProcessControl.AdoptOrphans</c>), so that the kernel reparents orphaned descendants to it.
+/// process must be a child subreaper (<see cref="AdoptOrphans"/>), so that the kernel reparents orphaned descendants to it.
 /// </summary>
 internal static partial class Descendants
 {
@@ -15,12 +15,16 @@ internal static partial class Descendants
     private const int NoHang = 1;
     private const int Exited = 4;
     private const int KeepZombie = 0x1000000;
+    private const int SetChildSubreaper = 36;
 
     // Limits one call, because a command can create orphans as fast as they are reaped.
     private const int MaxReaped = 10_000;
 
     /// <summary>Whether this process has any children, running or exited.</summary>
     public static bool Exist => FindZombie() >= 0;
+
+    /// <summary>Makes this process the parent of each descendant whose own parent exits, so that none can leave the tree.</summary>
+    public static void AdoptOrphans() => _ = SetProcessOption(SetChildSubreaper, 1, 0, 0, 0);
 
     /// <summary>Reaps adopted children that have exited (zombies).</summary>
     /// <param name="command">A child that must not be reaped here because .NET reads its exit code, or null.</param>
@@ -65,4 +69,7 @@ internal static partial class Descendants
 
     [LibraryImport("libc", EntryPoint = "waitpid")]
     private static partial int WaitForChild(int id, nint status, int options);
+
+    [LibraryImport("libc", EntryPoint = "prctl")]
+    private static partial int SetProcessOption(int option, nuint argument2, nuint argument3, nuint argument4, nuint argument5);
 }

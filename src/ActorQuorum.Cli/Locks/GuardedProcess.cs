@@ -40,7 +40,7 @@ internal static class GuardedProcess
         // A shell can leave this process with children of its own, such as a "tee" for its output. In that case orphans are not adopted,
         // because this process could not tell the command's descendants from those children, and would kill both.
         var adoptsOrphans = !Descendants.Exist;
-        if (adoptsOrphans) ProcessControl.AdoptOrphans();
+        if (adoptsOrphans) Descendants.AdoptOrphans();
         using var deadlines = new DeadlineWriter(lease);
         using var supervisor = start(ThisProgram.StartInfo([Supervisor.Argument, deadlines.ReaderHandle, .. command]));
         deadlines.CloseReader();

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.Cli.Locks;
@@ -36,7 +35,7 @@ internal static partial class Supervisor
     public static async Task<int> RunAsync(string pipe, string[] command)
     {
         var lease = new DeadlineReader(pipe, s_grace);
-        ProcessControl.AdoptOrphans();
+        Descendants.AdoptOrphans();
         using var signals = new SignalForwarder(isForeground: false);
         try
         {
@@ -81,11 +80,10 @@ internal static partial class Supervisor
         {
             while (!exited.IsCompleted)
             {
-                var changed = lease.Changed;
                 var remaining = getRemaining();
                 if (remaining <= TimeSpan.Zero) return false;
                 using var timeout = new CancellationTokenSource(remaining);
-                await Task.WhenAny(exited, changed, Task.Delay(Timeout.Infinite, timeout.Token));
+                await Task.WhenAny(exited, lease.Changed.WaitAsync(timeout.Token));
                 Descendants.Reap(command);
             }
 

@@ -58,7 +58,6 @@ internal static class RunCommand
         command.SetAction((parsed, _) =>
         {
             var isChild = parsed.GetValue(isChildProcess);
-            if (isChild) ProcessControl.KillOnParentExit();
             var options = isChild ? LoadChild(configuration.GetSources(parsed)) : configuration.Load(parsed);
             return RunAsync(options, parsed.GetValue(runtime), parsed.GetValue(join), parsed.GetValue(debug), isChild);
         });
