@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
-using System.CommandLine.Parsing;
 using ActorQuorum.Cli.Commands.Clusters;
 using ActorQuorum.Cli.Commands.Data;
 using ActorQuorum.Cli.Commands.Journals;
@@ -11,6 +10,8 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Native;
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.RoleScripting;
 
 namespace ActorQuorum.Cli;
 
@@ -121,7 +122,7 @@ internal static class CommandLine
         var hasParseError = parsed.Action is ParseErrorAction;
         if (parsed.Action is not HelpWithExamples
             && (MisspelledOptions.Find(parsed)
-                ?? (hasParseError ? MisspelledCommands.Find(parsed) ?? JoinErrors(parsed.Errors) : null)) is { } usageError)
+                ?? (hasParseError ? MisspelledCommands.Find(parsed) ?? string.Join(" ", parsed.Errors) : null)) is { } usageError)
         {
             ErrorLine.Write($"{usageError} Try: {UsageSyntax.GetFullName(parsed.CommandResult.Command)} --help");
             return ExitCode.Usage;
@@ -141,10 +142,15 @@ internal static class CommandLine
             ErrorLine.Write(e.Message);
             return e.ExitCode;
         }
-        catch (ConfigurationException e)
+        catch (Exception e) when (e is ConfigurationException or UnusableScriptException)
         {
             ErrorLine.Write(e.Message);
             return ExitCode.Usage;
+        }
+        catch (Exception e) when (e.IsIOError)
+        {
+            ErrorLine.Write(e.Message);
+            return ExitCode.Failed;
         }
         catch (OutOfMemoryException)
         {
@@ -155,8 +161,6 @@ internal static class CommandLine
             return ExitCode.Failed;
         }
     }
-
-    private static string JoinErrors(IEnumerable<ParseError> errors) => string.Join(" ", errors.Select(error => error.Message));
 
     /// <summary>Returns an error for an argument that contains U+FFFD, with which the runtime replaces invalid bytes, or null.</summary>
     private static string? FindUndecodedArgument(string[] args)

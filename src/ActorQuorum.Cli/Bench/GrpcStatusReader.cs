@@ -25,32 +25,28 @@ internal static class GrpcStatusReader
     {
         message = null;
         var status = NoStatus;
-        while (!block.IsEmpty)
+        try
         {
-            var first = block[0];
-
-            // The first bits select an indexed field (1), a table size update (001) or a literal field (RFC 7541 §6).
-            if (first >= 0x80)
+            while (!block.IsEmpty)
             {
-                if (!TryReadNumber(ref block, 7, out _)) return Malformed;
-            }
-            else if (first is >= 0x20 and < 0x40)
-            {
-                if (!TryReadNumber(ref block, 5, out _)) return Malformed;
-            }
-            else
-            {
-                if (!TryReadNumber(ref block, first >= 0x40 ? 6 : 4, out var index)) return Malformed;
-                ReadOnlySpan<byte> name = default;
-                if (index == 0 && !TryReadText(ref block, out name, out _)) return Malformed;
-                if (!TryReadText(ref block, out var value, out var isHuffmanCoded)) return Malformed;
+                // The first bits select an indexed field (1), a table size update (001) or a literal field (01 or 000), and the other
+                // bits begin a number (RFC 7541 §6). Only a literal field has more than that number.
+                var numberBits = block[0] switch { >= 0x80 => 7, >= 0x40 => 6, >= 0x20 => 5, _ => 4 };
+                var index = ReadNumber(ref block, numberBits);
+                if (numberBits is 7 or 5) continue;
+                var name = index == 0 ? ReadText(ref block, out _) : default;
+                var value = ReadText(ref block, out var isHuffmanCoded);
                 if (name.SequenceEqual(StatusName) || name.SequenceEqual(StatusNameHuffman)) status = ParseCode(value, isHuffmanCoded);
                 else if (!isHuffmanCoded && name.SequenceEqual(MessageName))
                     message = Uri.UnescapeDataString(Encoding.ASCII.GetString(value));
             }
-        }
 
-        return status;
+            return status;
+        }
+        catch (FormatException)
+        {
+            return Malformed;
+        }
     }
 
     /// <summary>Parses a status code. Huffman coding saves nothing on one or two digits, so servers normally send plain text.</summary>
@@ -63,34 +59,34 @@ internal static class GrpcStatusReader
         return code;
     }
 
-    private static bool TryReadText(scoped ref ReadOnlySpan<byte> block, out ReadOnlySpan<byte> text, out bool isHuffmanCoded)
+    private static ReadOnlySpan<byte> ReadText(scoped ref ReadOnlySpan<byte> block, out bool isHuffmanCoded)
     {
-        text = default;
-        isHuffmanCoded = !block.IsEmpty && block[0] >= 0x80;
-        if (!TryReadNumber(ref block, 7, out var length) || length > block.Length) return false;
-        text = block[..length];
-        block = block[length..];
-        return true;
+        isHuffmanCoded = block is [>= 0x80, ..];
+        var length = ReadNumber(ref block, 7);
+        return Take(ref block, length);
     }
 
     /// <summary>Reads an HPACK integer whose prefix is the low <paramref name="bits"/> of the first byte (RFC 7541 §5.1).</summary>
-    private static bool TryReadNumber(scoped ref ReadOnlySpan<byte> block, int bits, out int number)
+    private static int ReadNumber(scoped ref ReadOnlySpan<byte> block, int bits)
     {
-        number = 0;
-        if (block.IsEmpty) return false;
         var mask = (1 << bits) - 1;
-        number = block[0] & mask;
-        block = block[1..];
-        if (number < mask) return true;
+        var number = Take(ref block, 1)[0] & mask;
+        if (number < mask) return number;
         for (var shift = 0; shift <= 21; shift += 7)
         {
-            if (block.IsEmpty) return false;
-            var next = block[0];
-            block = block[1..];
+            var next = Take(ref block, 1)[0];
             number += (next & 0x7f) << shift;
-            if (next < 0x80) return true;
+            if (next < 0x80) return number;
         }
 
-        return false;
+        throw new FormatException("A number is too long.");
+    }
+
+    private static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> block, int length)
+    {
+        if (length > block.Length) throw new FormatException("The block is truncated.");
+        var taken = block[..length];
+        block = block[length..];
+        return taken;
     }
 }

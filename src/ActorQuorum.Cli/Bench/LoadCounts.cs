@@ -8,9 +8,8 @@ internal sealed class LoadCounts
     private readonly LatencyHistogram[] _latencies = [new(), new()];
     private readonly Dictionary<string, long> _reasons = [];
     private readonly Lock _gate = new();
-    private long _errors;
 
-    public long Errors => Volatile.Read(ref _errors);
+    public long Errors { get; private set; }
 
     public long NotFound { get; set; }
 
@@ -37,7 +36,7 @@ internal sealed class LoadCounts
 
     public void RecordFailure(string reason, long count)
     {
-        Interlocked.Add(ref _errors, count);
+        Errors += count;
         AddReason(reason, count);
     }
 
@@ -46,7 +45,7 @@ internal sealed class LoadCounts
         for (var kind = 0; kind < _latencies.Length; kind++) _latencies[kind].Add(other._latencies[kind]);
         NotFound += other.NotFound;
         PendingAtEnd += other.PendingAtEnd;
-        Interlocked.Add(ref _errors, other.Errors);
+        Errors += other.Errors;
         foreach (var (reason, count) in other.Reasons) AddReason(reason, count);
     }
 

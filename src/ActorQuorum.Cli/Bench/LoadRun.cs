@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Cli.Bench;
 
@@ -52,8 +53,7 @@ internal sealed class LoadRun(LoadPlan plan, LoadProgress progress)
         var filling = SendAsync(load, end.Token);
         var lastAcknowledged = 0;
         var lastProgressAt = Stopwatch.GetTimestamp();
-        while (await Task.WhenAny(filling, Task.Delay(RedrawInterval, cancellationToken)) != filling
-            && !cancellationToken.IsCancellationRequested)
+        while (!await filling.EndsWithinAsync(RedrawInterval))
         {
             progress.ShowMessage($"writing keys for the reads: {load.Acknowledged} of {plan.Keys}");
             if (load.Acknowledged > lastAcknowledged)

@@ -34,10 +34,15 @@ internal sealed partial class EtcdClient
     public Task FollowAsync<T>(
         Func<Endpoint, CallOptions, AsyncServerStreamingCall<T>> start, Action<T> handle, CancellationToken cancellationToken)
     {
-        return StreamAsync(AttemptAsync, timeout, cancellationToken);
+        // This object tracks the session's tie to its current cluster (its "home"). The tie ends when the session switches to a cluster
+        // with another ID, where the stream cannot be resumed.
+        var clusterAffinity = Session.Home.Epoch;
+        var rules = new CallRules(RetryMode.Stream, new(Time.GetTimestamp(), timeout));
+        return TranslateAsync(Session.Runner.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
 
         async Task<bool> AttemptAsync(StreamAttempt attempt)
         {
+            if (clusterAffinity.HasEnded) throw new CommandFailedException($"{ClusterEpoch.EndReason}. Run the command again.");
             var startedAt = Time.GetTimestamp();
             try
             {
@@ -87,18 +92,5 @@ internal sealed partial class EtcdClient
                 await Task.Delay(pause);
             }
         }
-    }
-
-    private Task<T> StreamAsync<T>(Func<StreamAttempt, Task<T>> runAttempt, TimeSpan retryTimeout, CancellationToken cancellationToken)
-    {
-        // This object tracks the session's tie to its current cluster (its "home"). The tie ends when the session switches to a cluster
-        // with another ID, where the stream cannot be resumed.
-        var clusterAffinity = Session.Home.Epoch;
-        var rules = new CallRules(RetryMode.Stream, new(Time.GetTimestamp(), retryTimeout));
-        return TranslateAsync(Session.Runner.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
-
-        Task<T> AttemptAsync(StreamAttempt attempt) => clusterAffinity.HasEnded
-            ? throw new CommandFailedException($"{ClusterEpoch.EndReason}. Run the command again.")
-            : runAttempt(attempt);
     }
 }

@@ -28,7 +28,7 @@ internal static class DumpFields
         ("log size", Show.Size(dump.LogSizeBytes)),
         ("revision", $"{dump.Header.Revision}"),
         .. dump.Queues.Select(queue => (queue.Name, queue.Limit > 0 ? $"{queue.Length} of {queue.Limit}" : $"{queue.Length}")),
-        .. dump.Peers.Select(peer => (PeerPrefix + peer.Name, DescribeConnection(peer))),
+        .. dump.Peers.Select(peer => (PeerPrefix + peer.Name, peer.Connected ? "connected" : "not connected")),
     ];
 
     /// <summary>Whether a field is about the connection to a member.</summary>
@@ -44,8 +44,6 @@ internal static class DumpFields
         ("state", (follower.Probing ? "probing" : "replicating") + (follower.Proven ? "" : ", no vote")),
         ("heard", $"{follower.SinceHeardMs} ms ago"),
     ];
-
-    private static string DescribeConnection(Peer peer) => peer.Connected ? "connected" : "not connected";
 
     private static string OrDash(string name) => name.Length == 0 ? "-" : name;
 }

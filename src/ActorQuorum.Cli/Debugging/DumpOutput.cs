@@ -40,26 +40,16 @@ internal static class DumpOutput
         var table = Tables.Create(["", .. responding.Select(dump => Tables.Escape(dump.Name))]);
         table.AddRow(["endpoint", .. responding.Select(dump => Tables.Escape(dump.Address))]);
         var fields = responding.Select(dump => DumpFields.GetFields(dump.Dump!).ToArray()).ToArray();
-        foreach (var name in Names(fields))
+        var names = fields.SelectMany(nodeFields => nodeFields.Select(field => field.Name)).Distinct();
+
+        // The fields about other members come last and are sorted, because they differ between nodes.
+        foreach (var name in names.OrderBy(each => DumpFields.IsPeer(each) ? each : "", StringComparer.Ordinal))
             table.AddRow(
             [
                 Tables.Escape(name),
                 .. fields.Select(nodeFields => Cell(name, nodeFields.FirstOrDefault(field => field.Name == name).Value ?? "")),
             ]);
         return table;
-    }
-
-    /// <summary>
-    /// Returns the names of all fields in order. The fields about other members come last, because they differ between nodes.
-    /// </summary>
-    private static IEnumerable<string> Names((string Name, string Value)[][] fields)
-    {
-        var names = fields.SelectMany(nodeFields => nodeFields.Select(field => field.Name)).Distinct().ToArray();
-        return
-        [
-            .. names.Where(name => !DumpFields.IsPeer(name)),
-            .. names.Where(DumpFields.IsPeer).Order(StringComparer.Ordinal),
-        ];
     }
 
     private static string Cell(string name, string value) => (name, value) switch

@@ -79,7 +79,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
     private Check CheckLeader()
     {
         var check = ClaimProblems(new("leader"), ProblemKind.NoQuorum, ProblemKind.NoLeader);
-        var leader = Array.Find(_responding, member => member.Status!.Leader == member.Status.Header.MemberId);
+        var leader = Array.Find(_responding, member => member.Status!.IsLeader);
         check.Facts.Add(leader is null ? "no responding member is the leader" : $"{leader.Name} in term {leader.Status!.RaftTerm}");
         var leaderless = _responding.Where(member => member.Status!.Leader == 0).ToList();
         if (leaderless.Count > 0 && check.Findings.Count == 0)

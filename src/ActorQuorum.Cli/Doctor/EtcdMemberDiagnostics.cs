@@ -1,3 +1,4 @@
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Replicas;
 
@@ -10,7 +11,7 @@ internal static class EtcdMemberDiagnostics
 
     public static IEnumerable<NodeProblem> FindProblems(IReadOnlyList<ExaminedMember> responding)
     {
-        var servers = responding.Where(member => member.Status!.ProductVersion.Length == 0).ToList();
+        var servers = responding.Where(member => !member.Status!.IsActorQuorum).ToList();
         return servers.Count == 0 ? [] : CompareVersions(responding).Concat(servers.SelectMany(Diagnose)).Distinct();
     }
 

@@ -31,5 +31,5 @@ internal sealed record ExaminedMember(string Name, string? Address)
     /// <summary>The detailed measurements of the member's disk, memory, clock and certificates. Null for etcd.</summary>
     public Examination? Examination => Status?.Examination;
 
-    public string Version => Status is { ProductVersion.Length: > 0 } ? Status.ProductVersion : $"etcd {Status?.Version}";
+    public string Version => Status!.DisplayVersion;
 }

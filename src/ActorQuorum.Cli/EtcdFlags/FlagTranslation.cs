@@ -14,8 +14,6 @@ internal sealed class FlagTranslation(FlagSet flags)
 
     private readonly List<Setting> _settings = [];
 
-    public FlagSet Flags => flags;
-
     public IReadOnlyList<Setting> Settings => _settings;
 
     /// <summary>The probable client addresses of the other members.</summary>
@@ -25,8 +23,8 @@ internal sealed class FlagTranslation(FlagSet flags)
     public static FlagTranslation Of(FlagSet flags)
     {
         var translation = new FlagTranslation(flags);
-        new NetworkFlags(translation).Translate();
-        new TuningFlags(translation).Translate();
+        new NetworkFlags(flags, translation).Translate();
+        new TuningFlags(flags, translation).Translate();
         return translation;
     }
 

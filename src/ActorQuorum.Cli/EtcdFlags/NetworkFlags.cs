@@ -3,30 +3,29 @@ using ActorQuorum.Configuration.Hocon;
 namespace ActorQuorum.Cli.EtcdFlags;
 
 /// <summary>Translates etcd's flags for members, addresses and TLS into ActorQuorum settings, for <c>aq etcd</c>.</summary>
-internal sealed class NetworkFlags(FlagTranslation translation)
+internal sealed class NetworkFlags(FlagSet flags, FlagTranslation translation)
 {
-    private readonly FlagSet _flags = translation.Flags;
     private bool _hasTls;
 
     public void Translate()
     {
-        var name = _flags["name"]?.Text ?? EtcdDefaults.Name;
-        translation.Set("node.name", name, _flags["name"]);
-        translation.Set("node.data-dir", _flags["data-dir"]?.Text ?? $"{name}.etcd", _flags["data-dir"]);
-        translation.Set("cluster.id", _flags["initial-cluster-token"]?.Text ?? EtcdDefaults.Token, _flags["initial-cluster-token"]);
+        var name = flags["name"]?.Text ?? EtcdDefaults.Name;
+        translation.Set("node.name", name, flags["name"]);
+        translation.Set("node.data-dir", flags["data-dir"]?.Text ?? $"{name}.etcd", flags["data-dir"]);
+        translation.Set("cluster.id", flags["initial-cluster-token"]?.Text ?? EtcdDefaults.Token, flags["initial-cluster-token"]);
         var client = TranslateClients();
         var members = ReadMembers(name);
         TranslatePeers(members.Values);
         if (!_hasTls) IgnoreAll("all URLs are http", "tls-min-version", "cipher-suites");
         foreach (var (index, (member, peer)) in members.Index())
         {
-            translation.Set($"cluster.members.{index}.name", member, _flags["initial-cluster"] ?? _flags["name"]);
+            translation.Set($"cluster.members.{index}.name", member, flags["initial-cluster"] ?? flags["name"]);
             translation.Set($"cluster.members.{index}.peer", peer.Address, peer.From);
             translation.Set(
                 $"cluster.members.{index}.client", member == name ? client.Address : null, member == name ? client.From : peer.From);
         }
 
-        if (_flags["initial-cluster-state"] is { Text: not ("new" or "existing") } state)
+        if (flags["initial-cluster-state"] is { Text: not ("new" or "existing") } state)
             throw state.Error($"must be new or existing, but is \"{state.Text}\".");
 
         // A joining etcd node contacts the other members at their peer addresses. ActorQuorum needs their client addresses instead, which
@@ -45,11 +44,11 @@ internal sealed class NetworkFlags(FlagTranslation translation)
     /// <summary>Translates the flags for serving clients, and returns the advertised client address.</summary>
     private EtcdUrl TranslateClients()
     {
-        EtcdUrl[] listen = [.. Urls("listen-client-urls", EtcdDefaults.ClientUrl), .. EtcdUrl.ReadAll(_flags["listen-client-http-urls"])];
+        EtcdUrl[] listen = [.. Urls("listen-client-urls", EtcdDefaults.ClientUrl), .. EtcdUrl.ReadAll(flags["listen-client-http-urls"])];
 
         // As in etcd, --advertise-client-urls is required unless the listen URLs come from the YAML file. Line 0 means a flag or an
         // environment variable.
-        if (_flags["listen-client-urls"] is { Origin.Line: 0 } given && _flags["advertise-client-urls"] is null)
+        if (flags["listen-client-urls"] is { Origin.Line: 0 } given && flags["advertise-client-urls"] is null)
             throw given.Error("needs --advertise-client-urls, the URL that clients use.");
         var advertised = Urls("advertise-client-urls", EtcdDefaults.ClientUrl);
         translation.Set("server.listen", string.Join(',', listen.Select(url => url.ListenAddress)), listen[0].From);
@@ -66,7 +65,7 @@ internal sealed class NetworkFlags(FlagTranslation translation)
             if (Array.Find(listen, url => !url.IsLoopback) is { } open) translation.Set("server.insecure", true, open.From);
         }
 
-        if (EtcdUrl.ReadAll(_flags["listen-metrics-urls"]) is [var first, ..] metrics)
+        if (EtcdUrl.ReadAll(flags["listen-metrics-urls"]) is [var first, ..] metrics)
         {
             if (metrics.Any(url => url.IsTls)) throw first.From.Reject("these addresses never use TLS. Use http, or the client URL");
             translation.Set("server.monitoring-listen", string.Join(',', metrics.Select(url => url.ListenAddress)), first.From);
@@ -78,20 +77,20 @@ internal sealed class NetworkFlags(FlagTranslation translation)
 
     private void TranslateClientTls(FlagValue urls)
     {
-        if (_flags["cert-file"] is null || _flags["key-file"] is null)
+        if (flags["cert-file"] is null || flags["key-file"] is null)
             throw urls.Error("is https, which needs --cert-file and --key-file.");
         translation.Copy("cert-file", "server.tls.certificate");
         translation.Copy("key-file", "server.tls.key");
         translation.Copy("trusted-ca-file", "server.tls.authority");
         TranslateTlsRestrictions("client", "server.tls");
-        if (_flags["client-cert-auth"] is { IsOn: true } check)
+        if (flags["client-cert-auth"] is { IsOn: true } check)
         {
-            if (_flags["trusted-ca-file"] is null)
+            if (flags["trusted-ca-file"] is null)
                 throw check.Reject("it needs --trusted-ca-file, because the system trust store is not used");
             translation.Set("server.tls.client-certificates", "required", check);
             translation.Set("server.remote-administration", true, check);
         }
-        else if (_flags["trusted-ca-file"] is { } authority)
+        else if (flags["trusted-ca-file"] is { } authority)
         {
             throw authority.Reject(
                 "without --client-cert-auth, etcd requires a client certificate but ignores its name, whereas ActorQuorum always uses the "
@@ -106,14 +105,14 @@ internal sealed class NetworkFlags(FlagTranslation translation)
     /// </summary>
     private void TranslateHosts(EtcdUrl[] listen, EtcdUrl[] advertised)
     {
-        var limits = new[] { _flags["host-whitelist"], _flags["cors"] }.OfType<FlagValue>().Where(v => !v.Items.Contains("*")).ToArray();
+        var limits = new[] { flags["host-whitelist"], flags["cors"] }.OfType<FlagValue>().Where(v => !v.Items.Contains("*")).ToArray();
         var hosts = limits.SelectMany(limit => limit.Items)
             .Select(item => item.Contains("://") && Uri.TryCreate(item, UriKind.Absolute, out var origin)
                 ? origin.Host
                 : item)
             .Concat(advertised.Select(url => url.Host));
-        var isOpen = limits.Length == 0 && ((_flags["host-whitelist"] ?? _flags["cors"]) is not null || !listen.All(url => url.IsLoopback));
-        if (limits.Length == 1) _flags.AddNotice($"{limits[0].Source} limits both the host names and the origins of HTTP requests.");
+        var isOpen = limits.Length == 0 && ((flags["host-whitelist"] ?? flags["cors"]) is not null || !listen.All(url => url.IsLoopback));
+        if (limits.Length == 1) flags.AddNotice($"{limits[0].Source} limits both the host names and the origins of HTTP requests.");
         translation.Set("server.allowed-hosts", isOpen ? "*" : string.Join(',', hosts.Distinct()), limits.FirstOrDefault());
     }
 
@@ -121,14 +120,14 @@ internal sealed class NetworkFlags(FlagTranslation translation)
     {
         const string OneAddress = "a member has one peer address";
         var own = Urls("initial-advertise-peer-urls", EtcdDefaults.PeerUrl);
-        if (_flags["initial-cluster"] is not { } cluster) return new() { [name] = Choose(own, OneAddress) };
+        if (flags["initial-cluster"] is not { } cluster) return new() { [name] = Choose(own, OneAddress) };
         var urls = cluster.Items.Select(item => item.Split('=', 2) is [var member, var url]
                 ? (Name: member, Url: EtcdUrl.Read(url, cluster))
                 : throw cluster.Error($"has \"{item}\", which is not NAME=URL, such as infra1=http://10.0.0.1:2380."))
             .ToLookup(member => member.Name, member => member.Url);
         if (!urls.Contains(name)) throw cluster.Error($"has no member named \"{name}\": add it, or correct --name.");
-        if (_flags["initial-advertise-peer-urls"] is { } advertised && !own.Any(url => urls[name].Any(u => u.Address == url.Address)))
-            _flags.Ignore(advertised, $"the other members connect to {urls[name].First().Address}, as in {cluster.Source}");
+        if (flags["initial-advertise-peer-urls"] is { } advertised && !own.Any(url => urls[name].Any(u => u.Address == url.Address)))
+            flags.Ignore(advertised, $"the other members connect to {urls[name].First().Address}, as in {cluster.Source}");
         return new(urls.Select(member => KeyValuePair.Create(member.Key, Choose([.. member], OneAddress))));
     }
 
@@ -146,9 +145,9 @@ internal sealed class NetworkFlags(FlagTranslation translation)
             return;
         }
 
-        if (_flags["peer-cert-file"] is null || _flags["peer-key-file"] is null || _flags["peer-trusted-ca-file"] is null)
+        if (flags["peer-cert-file"] is null || flags["peer-key-file"] is null || flags["peer-trusted-ca-file"] is null)
             throw listen.From.Error("is https, which needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file.");
-        if (_flags["peer-client-cert-auth"] is { IsOn: false } off) _flags.Ignore(off, "members always check each other's certificates");
+        if (flags["peer-client-cert-auth"] is { IsOn: false } off) flags.Ignore(off, "members always check each other's certificates");
         translation.Set($"{Tls}.enabled", "on", listen.From);
         translation.Copy("peer-cert-file", $"{Tls}.certificate.path");
         translation.Copy("peer-key-file", $"{Tls}.certificate.key");
@@ -179,15 +178,15 @@ internal sealed class NetworkFlags(FlagTranslation translation)
     private EtcdUrl Choose(EtcdUrl[] urls, string why)
     {
         var chosen = urls.FirstOrDefault(url => !url.IsLoopback) ?? urls[0];
-        foreach (var url in urls.Where(url => url != chosen)) _flags.AddNotice($"ignores {url.Address} in {url.From.Source}: {why}.");
+        foreach (var url in urls.Where(url => url != chosen)) flags.AddNotice($"ignores {url.Address} in {url.From.Source}: {why}.");
         return chosen;
     }
 
     private EtcdUrl[] Urls(string flag, string defaultUrl) =>
-        EtcdUrl.ReadAll(_flags[flag] ?? new(FlagCatalog.Find(flag)!, defaultUrl, new Origin($"etcd's default for --{flag}", 0)));
+        EtcdUrl.ReadAll(flags[flag] ?? new(FlagCatalog.Find(flag)!, defaultUrl, new Origin($"etcd's default for --{flag}", 0)));
 
     private void IgnoreAll(string why, params string[] names)
     {
-        foreach (var name in names) _flags.Ignore(_flags[name], why);
+        foreach (var name in names) flags.Ignore(flags[name], why);
     }
 }

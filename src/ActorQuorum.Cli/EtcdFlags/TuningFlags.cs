@@ -7,24 +7,22 @@ namespace ActorQuorum.Cli.EtcdFlags;
 /// <summary>
 /// Translates etcd's flags for timeouts, limits, tokens, compaction and logging into ActorQuorum settings, for <c>aq etcd</c>.
 /// </summary>
-internal sealed class TuningFlags(FlagTranslation translation)
+internal sealed class TuningFlags(FlagSet flags, FlagTranslation translation)
 {
     private const long MaxDiskQuotaBytes = 16L << 40;
-
-    private readonly FlagSet _flags = translation.Flags;
 
     public void Translate()
     {
         // The fallbacks are etcd's defaults, in milliseconds.
-        translation.Set("election.heartbeat", _flags["heartbeat-interval"]?.Number ?? 100, _flags["heartbeat-interval"]);
-        translation.Set("election.timeout", _flags["election-timeout"]?.Number ?? 1000, _flags["election-timeout"]);
-        if (_flags["corrupt-check-time"] is { Text: not ("0" or "0s") } check)
+        translation.Set("election.heartbeat", flags["heartbeat-interval"]?.Number ?? 100, flags["heartbeat-interval"]);
+        translation.Set("election.timeout", flags["election-timeout"]?.Number ?? 1000, flags["election-timeout"]);
+        if (flags["corrupt-check-time"] is { Text: not ("0" or "0s") } check)
         {
             // In etcd's YAML file, a duration without a unit is in nanoseconds.
             translation.Set("storage.check-interval", check.Text.All(char.IsAsciiDigit) ? $"{check.Text}ns" : check.Text, check);
         }
 
-        if (_flags["watch-progress-notify-interval"] is { } progress)
+        if (flags["watch-progress-notify-interval"] is { } progress)
             SetDuration("server.progress-interval", progress.Text, progress, TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1));
         TranslateTokens();
         TranslateLimits();
@@ -35,13 +33,13 @@ internal sealed class TuningFlags(FlagTranslation translation)
     private void TranslateLimits()
     {
         // A zero or negative quota sets no quota here.
-        if (_flags["quota-backend-bytes"] is { Text: not ['0' or '-', ..] } quota)
+        if (flags["quota-backend-bytes"] is { Text: not ['0' or '-', ..] } quota)
         {
             if (quota.Number <= MaxDiskQuotaBytes) translation.Set("storage.disk-quota", quota.Number, quota);
-            else _flags.Ignore(quota, "a quota can be at most 16 TiB, so the disk is the limit");
+            else flags.Ignore(quota, "a quota can be at most 16 TiB, so the disk is the limit");
         }
 
-        if (_flags["max-request-bytes"] is { } request)
+        if (flags["max-request-bytes"] is { } request)
         {
             var defaults = new LimitOptions();
             translation.Set("limits.request-size", request.Number, request);
@@ -49,7 +47,7 @@ internal sealed class TuningFlags(FlagTranslation translation)
                 translation.Set("limits.frame-size", request.Number + defaults.AppendSizeBytes, request);
         }
 
-        if (_flags["max-txn-ops"] is { Number: > 0 } operations)
+        if (flags["max-txn-ops"] is { Number: > 0 } operations)
             translation.Set("server.max-txn-ops", Math.Min(operations.Number, TxnFields.WideLimit), operations);
     }
 
@@ -61,15 +59,15 @@ internal sealed class TuningFlags(FlagTranslation translation)
     {
         var min = TimeSpan.FromSeconds(1);
         var max = TimeSpan.FromDays(366);
-        if (_flags["auth-token"] is { Items: ["jwt", .. var options] } jwt)
+        if (flags["auth-token"] is { Items: ["jwt", .. var options] } jwt)
         {
             var ttl = options.LastOrDefault(option => option.StartsWith("ttl=", StringComparison.Ordinal))?["ttl=".Length..] ?? "5m";
             SetDuration("server.token-idle-time", ttl, jwt, min, max);
             SetDuration("server.token-max-age", ttl, jwt, min, max);
-            _flags.AddNotice($"ignores the keys in {jwt.Source}: the cluster signs its tokens with its own key.");
-            _flags.Ignore(_flags["auth-token-ttl"], "as in etcd, it applies only to simple tokens");
+            flags.AddNotice($"ignores the keys in {jwt.Source}: the cluster signs its tokens with its own key.");
+            flags.Ignore(flags["auth-token-ttl"], "as in etcd, it applies only to simple tokens");
         }
-        else if (_flags["auth-token-ttl"] is { } seconds)
+        else if (flags["auth-token-ttl"] is { } seconds)
         {
             SetDuration("server.token-idle-time", $"{Math.Min(seconds.Number, int.MaxValue)}s", seconds, min, max);
         }
@@ -84,7 +82,7 @@ internal sealed class TuningFlags(FlagTranslation translation)
             throw from.Error($"has \"{text}\", which is not a duration such as 5s or 1h30m.");
         if (time <= TimeSpan.Zero) return;
         var nearest = TimeSpan.FromTicks(Math.Clamp(time.Ticks, min.Ticks, max.Ticks));
-        if (nearest != time) _flags.AddNotice($"{from.Source} is out of range, so {key} is {(long)nearest.TotalMilliseconds}ms.");
+        if (nearest != time) flags.AddNotice($"{from.Source} is out of range, so {key} is {(long)nearest.TotalMilliseconds}ms.");
         translation.Set(key, (long)nearest.TotalMilliseconds, from);
     }
 
@@ -93,27 +91,27 @@ internal sealed class TuningFlags(FlagTranslation translation)
     /// </summary>
     private void TranslateCompaction()
     {
-        if (_flags["auto-compaction-mode"] is { Text: not ("periodic" or "revision") } mode)
+        if (flags["auto-compaction-mode"] is { Text: not ("periodic" or "revision") } mode)
             throw mode.Error($"must be periodic or revision, but is \"{mode.Text}\".");
-        var retention = _flags["auto-compaction-retention"];
+        var retention = flags["auto-compaction-retention"];
         translation.Set("compaction.max-age", null, retention);
         if (retention is null || (Durations.TryParse(retention.Text, out var time) && time == TimeSpan.Zero)) return;
-        if (_flags["auto-compaction-mode"]?.Text == "revision") translation.Set("compaction.max-revisions", retention.Number, retention);
+        if (flags["auto-compaction-mode"]?.Text == "revision") translation.Set("compaction.max-revisions", retention.Number, retention);
         else translation.Set("compaction.max-age", retention.Text.All(char.IsAsciiDigit) ? $"{retention.Text}h" : retention.Text,
             retention);
     }
 
     private void TranslateLogs()
     {
-        if (_flags["log-level"] is { } level)
+        if (flags["log-level"] is { } level)
             translation.Set("logging.level", level.Text is "panic" or "fatal" ? "critical" : level.Text, level);
-        if (_flags["debug"] is { IsOn: true } debug) translation.Set("logging.level", "debug", debug);
-        if (_flags["log-format"] is { } format)
+        if (flags["debug"] is { IsOn: true } debug) translation.Set("logging.level", "debug", debug);
+        if (flags["log-format"] is { } format)
             translation.Set("logging.console.format", format.Text == "console" ? "text" : format.Text, format);
-        if (_flags["log-outputs"] is not { } outputs) return;
+        if (flags["log-outputs"] is not { } outputs) return;
         var file = outputs.Items.FirstOrDefault(output => output is not ("default" or "stdout" or "stderr" or "systemd/journal"));
         if (file is not null) translation.Set("logging.file.path", file, outputs);
         foreach (var output in outputs.Items.Where(output => output != file && output is not ("default" or "stdout")))
-            _flags.AddNotice($"ignores {output} in {outputs.Source}: the log goes to standard output, and to one file.");
+            flags.AddNotice($"ignores {output} in {outputs.Source}: the log goes to standard output, and to one file.");
     }
 }

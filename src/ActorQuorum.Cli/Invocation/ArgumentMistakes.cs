@@ -18,8 +18,7 @@ internal static class MisspelledOptions
         var arguments = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens).ToArray();
 
         // Arguments after -- may begin with a dash, so they are skipped.
-        var afterDashes = parsed.Tokens.Reverse().TakeWhile(token => token.Type != TokenType.DoubleDash).Count();
-        var allowed = parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash) ? afterDashes : 0;
+        var allowed = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Skip(1).Count();
         var found = arguments.SkipLast(allowed).FirstOrDefault(argument => argument.Value.Length > 1 && argument.Value[0] == '-');
         return found is null
             ? null

@@ -26,19 +26,18 @@ internal sealed class TextInput(string name, TextReader reader) : IDisposable
     /// <param name="what">The name of the input in messages, such as "the transaction".</param>
     /// <param name="path">The file, or null for standard input.</param>
     /// <param name="maxBytes">The size above which the input is rejected. A small heap lowers it.</param>
+    /// <param name="limitsLines">Whether the limit applies to each line instead of the total size.</param>
     /// <exception cref="CommandFailedException">The file cannot be opened.</exception>
-    public static TextInput Open(string what, string? path, int maxBytes)
+    public static TextInput Open(string what, string? path, int maxBytes, bool limitsLines = false)
     {
         var name = $"{what} from {path ?? "standard input"}";
-        if (path is not null) return Open(name, Translate(name, () => File.OpenRead(path)), maxBytes, limitsLines: false);
-        return Console.IsInputRedirected ? Open(name, Console.OpenStandardInput(), maxBytes, limitsLines: false) : new(name, Console.In);
-    }
-
-    /// <summary>Opens a file, and limits the size of each line instead of the total size.</summary>
-    public static TextInput OpenLines(string what, string path, int maxLineBytes)
-    {
-        var name = $"{what} from {path}";
-        return Open(name, Translate(name, () => File.OpenRead(path)), maxLineBytes, limitsLines: true);
+        if (path is null && !Console.IsInputRedirected) return new(name, Console.In);
+        var stream = path is null ? Console.OpenStandardInput() : Translate(name, () => File.OpenRead(path));
+        var limitBytes = (int)Math.Min(maxBytes, HeapBudget.Process.TotalBytes / HeapBytesPerByte);
+        return new(name, new StrictStreamReader(stream, limitBytes, limitsLines))
+        {
+            IsPipe = !stream.CanSeek, IsLimitedByHeap = limitBytes < maxBytes,
+        };
     }
 
     /// <summary>Returns the next line, or null at the end.</summary>
@@ -73,15 +72,6 @@ internal sealed class TextInput(string name, TextReader reader) : IDisposable
     public void Dispose()
     {
         if (reader is StrictStreamReader) reader.Dispose();
-    }
-
-    private static TextInput Open(string name, Stream stream, int maxBytes, bool limitsLines)
-    {
-        var limitBytes = (int)Math.Min(maxBytes, HeapBudget.Process.TotalBytes / HeapBytesPerByte);
-        return new(name, new StrictStreamReader(stream, limitBytes, limitsLines))
-        {
-            IsPipe = !stream.CanSeek, IsLimitedByHeap = limitBytes < maxBytes,
-        };
     }
 
     private static T Translate<T>(string name, Func<T> read)

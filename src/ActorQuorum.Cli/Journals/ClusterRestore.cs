@@ -22,14 +22,13 @@ internal static class ClusterRestore
     public static async Task RunAsync(
         BackupIndex index, string path, SnapshotRestore restore, NodeOptions options, IReadOnlyDictionary<string, string> endpoints)
     {
-        OfflineNode.Run(() =>
+        using (var file = SnapshotSummary.Open(path))
         {
-            using var file = SnapshotSummary.Open(path);
             var now = DateTimeOffset.UtcNow;
-            var (header, _) = restore.RestoreAlone(file, path, OfflineNode.NewClusterId, now);
+            var (header, _) = restore.RestoreAlone(file, path, QuorumNode.NewId, now);
             OfflineNode.WarnAboutClock(new(now, header.Created));
-            return ExitCode.Ok;
-        });
+        }
+
         if (index.Endpoints.Count == 1) return;
 
         // Start the node only to rewrite the map. It serves no clients, and the user's scripts for role changes (Roles) are turned off.

@@ -25,7 +25,7 @@ internal static class EventFile
     /// <exception cref="CommandFailedException">The file cannot be read, or a line is invalid.</exception>
     public static IEnumerable<ExportItem> Read(string path)
     {
-        using var input = TextInput.OpenLines("events", path, MaxLineBytes);
+        using var input = TextInput.Open("events", path, MaxLineBytes, limitsLines: true);
         if (input.IsPipe)
             throw CommandFailedException.Usage($"{path} is a pipe, but an import reads twice. Save it to a file first.");
         while (input.ReadNonBlankLine() is { } line) yield return Parse(path, input.LineNumber, line) with { Line = input.LineNumber };

@@ -101,7 +101,7 @@ internal sealed class JournalConnection : IDisposable
     private static async Task<(string Name, JournalMap? Map, bool IsRestored)> IdentifyAsync(QuorumStore store, PersistenceKeys keys)
     {
         // One range read returns two adjacent keys: this cluster's slice assignment, and the cluster map.
-        var both = StoreReader.Request(keys.All with { Start = keys.Share.Memory }, limit: 2);
+        var both = (keys.All with { Start = keys.Share.Memory }).ToRequest(limit: 2);
         var (found, _) = await store.RangeAsync(both, CancellationToken.None);
         if (found.Kvs is not [var stored, var entry] || stored.Key != keys.Share) return (JournalMap.FirstClusterName, null, false);
         var map = JournalMap.Decode(entry.Key.Span, entry.Value.Span);

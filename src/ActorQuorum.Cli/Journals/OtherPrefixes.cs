@@ -33,7 +33,7 @@ internal static class OtherPrefixes
         foreach (var other in (await ListAsync(store, journal)).Where(other => other.Prefix != given?.Prefix))
         {
             // Snapshots are stored under the key segment 's', and each one names its journal.
-            var first = StoreReader.Request(PersistenceKeys.WithPrefix(other.Key('s')), limit: 1);
+            var first = PersistenceKeys.WithPrefix(other.Key('s')).ToRequest(limit: 1);
             try
             {
                 var (found, _) = await store.RangeAsync(first, CancellationToken.None);

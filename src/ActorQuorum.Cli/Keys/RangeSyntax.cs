@@ -53,8 +53,8 @@ internal sealed class RangeSyntax : IOptionGroup
         request.SortOrder = parsed.GetValue(_order) switch
         {
             "descend" => RangeRequest.Types.SortOrder.Descend,
-            "ascend" => RangeRequest.Types.SortOrder.Ascend,
-            _ => parsed.GetValue(_sortBy) is null or "key" ? RangeRequest.Types.SortOrder.None : RangeRequest.Types.SortOrder.Ascend,
+            null when parsed.GetValue(_sortBy) is null or "key" => RangeRequest.Types.SortOrder.None,
+            _ => RangeRequest.Types.SortOrder.Ascend,
         };
         return request;
     }

@@ -11,24 +11,20 @@ internal static class LogCategories
 {
     public const string Election = "ActorQuorum.Election";
 
-    /// <summary>Returns the sources whose level is overridden. Source names match by prefix.</summary>
-    public static IEnumerable<(string Source, LogEventLevel Level)> GetOverrides(CategoryLevels levels)
-    {
-        (string Source, LogLevel? Level)[] categories =
-        [
-            ("ActorQuorum.Node", levels.Node),
-            (Election, levels.Election),
-            ("ActorQuorum.Storage", levels.Storage),
-            ("ActorQuorum.Transport", levels.Transport),
-            ("ActorQuorum.Roles", levels.Roles),
-            ("ActorQuorum.Server", levels.Server),
-            (LogCategory.Audit, levels.Audit),
-            (LogCategory.SlowRequests, levels.SlowRequests),
-            ("ActorQuorum.Cli", levels.Process),
-            ("Microsoft", levels.Http),
-        ];
-        return categories.Where(category => category.Level is not null).Select(category => (category.Source, Level(category.Level!.Value)));
-    }
+    /// <summary>Returns each source with its level, which is null unless it is overridden. Source names match by prefix.</summary>
+    public static (string Source, LogLevel? Level)[] GetLevels(CategoryLevels levels) =>
+    [
+        ("ActorQuorum.Node", levels.Node),
+        (Election, levels.Election),
+        ("ActorQuorum.Storage", levels.Storage),
+        ("ActorQuorum.Transport", levels.Transport),
+        ("ActorQuorum.Roles", levels.Roles),
+        ("ActorQuorum.Server", levels.Server),
+        (LogCategory.Audit, levels.Audit),
+        (LogCategory.SlowRequests, levels.SlowRequests),
+        ("ActorQuorum.Cli", levels.Process),
+        ("Microsoft", levels.Http),
+    ];
 
     public static LogEventLevel Level(LogLevel level) => level == LogLevel.None ? LevelAlias.Off : LevelConvert.ToSerilogLevel(level);
 }

@@ -28,8 +28,9 @@ internal static class LogSetup
         var log = new LoggerConfiguration()
             .MinimumLevel.Is(general)
             .Enrich.With(new NameEnricher(name));
-        foreach (var (source, level) in LogCategories.GetOverrides(logging.Levels))
-            log.MinimumLevel.Override(source, level);
+        foreach (var (source, level) in LogCategories.GetLevels(logging.Levels))
+            if (level is not null)
+                log.MinimumLevel.Override(source, LogCategories.Level(level.Value));
         FilterRoleChanges(log, logging.Levels, general);
 
         WriteTo(log, s_consoleFlushTimeout, to => to.Console(CreateFormatter(logging.ConsoleFormat, Palette.IsEnabled)));

@@ -17,7 +17,8 @@ internal static class ClusterJoinCheck
     /// Returns the options, completed for joining if the node has join addresses. <paramref name="rejectsInitialMember"/> makes it an error
     /// if the node is one of the cluster's initial members.
     /// </summary>
-    /// <exception cref="CommandFailedException">The node cannot join.</exception>
+    /// <exception cref="CommandFailedException">A call to the cluster has failed.</exception>
+    /// <exception cref="IOException">The node cannot join for another reason.</exception>
     public static async Task<NodeOptions> PrepareAsync(NodeOptions options, bool rejectsInitialMember)
     {
         if (options.JoinAddresses.Count == 0) return options;
@@ -29,10 +30,6 @@ internal static class ClusterJoinCheck
         {
             var failure = EtcdClient.ToCommandFailure(call);
             throw new CommandFailedException(failure.ExitCode, $"{options.Name} cannot join: {failure.Message}", e);
-        }
-        catch (IOException e)
-        {
-            throw new CommandFailedException(e.Message, e);
         }
     }
 }

@@ -7,11 +7,8 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>
-/// Starts and gracefully stops a Raft node together with its etcd-compatible server, inside the <c>aq</c> process. It also enables the GC
-/// and JIT tuning that only a dedicated process may apply.
-/// </summary>
-internal sealed class NodeProcess(QuorumNode node, EtcdServer server, ILogger logger, TimeSpan electionTimeout) : IAsyncDisposable
+/// <summary>Starts and gracefully stops a Raft node together with its etcd-compatible server, inside the <c>aq</c> process.</summary>
+internal sealed class NodeProcess(QuorumNode node, EtcdServer server, ILogger logger)
 {
     /// <summary>The start of the log line that scripts wait for.</summary>
     public const string Serving = "serving clients at";
@@ -20,10 +17,6 @@ internal sealed class NodeProcess(QuorumNode node, EtcdServer server, ILogger lo
     public static readonly TimeSpan ScriptNoticeDelay = TimeSpan.FromMilliseconds(600);
 
     private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(1);
-
-    private readonly IdleMemory _idleMemory = new();
-    private readonly IDisposable? _compilerPriority = CompilerPriority.Start();
-    private readonly IDisposable? _collections = BackgroundCollections.Start(electionTimeout);
 
     /// <summary>Completes when the node has stopped. Faults if the node has failed.</summary>
     public Task Completion => node.Completion;
@@ -39,7 +32,7 @@ internal sealed class NodeProcess(QuorumNode node, EtcdServer server, ILogger lo
         try
         {
             var server = await EtcdServer.StartAsync(node, options, loggers, cancellationToken);
-            return new NodeProcess(node, server, loggers.CreateLogger<NodeProcess>(), options.Election.Timeout);
+            return new NodeProcess(node, server, loggers.CreateLogger<NodeProcess>());
         }
         catch
         {
@@ -98,15 +91,6 @@ internal sealed class NodeProcess(QuorumNode node, EtcdServer server, ILogger lo
     /// <summary>After the node has failed, stops the server and waits for any running role script. Ignores shutdown errors.</summary>
     public Task WaitForScriptsAsync(Task requestedAgain) => Task.WhenAny(TryStopAsync(requestedAgain));
 
-    public async ValueTask DisposeAsync()
-    {
-        _idleMemory.Dispose();
-        _collections?.Dispose();
-        _compilerPriority?.Dispose();
-        await server.DisposeAsync();
-        await node.DisposeAsync();
-    }
-
     /// <summary>
     /// Opens the node. If loading its data takes long, a temporary server responds to health probes and reports the progress to clients.
     /// </summary>
@@ -117,7 +101,7 @@ internal sealed class NodeProcess(QuorumNode node, EtcdServer server, ILogger lo
         var opened = Task.Run(() => QuorumNode.OpenAsync(options, new(), loggers, progress, cancellationToken), CancellationToken.None);
         await using var provisional = new StartupPlaceholderServer(progress.Describe);
         var isListening = false;
-        while (await Task.WhenAny(opened, Task.Delay(ProgressPeriod, CancellationToken.None)) != opened)
+        while (!await opened.EndsWithinAsync(ProgressPeriod))
         {
             if (!progress.IsReading) continue;
             service.ReportProgress(progress.Describe());

@@ -2,7 +2,6 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Cli.Native;
 using ActorQuorum.Configuration;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.RoleScripting;
 using Serilog.Extensions.Logging;
 
@@ -42,10 +41,11 @@ internal static class RaftRun
         {
             throw CommandFailedException.Usage($"roles.{e.Message}", e);
         }
-        catch (Exception e) when (e.IsIOError)
-        {
-            throw new CommandFailedException(e.Message, e);
-        }
+
+        // Only a dedicated process may tune the GC and the JIT compiler.
+        using var idleMemory = new IdleMemory();
+        using var compilerPriority = CompilerPriority.Start();
+        using var collections = BackgroundCollections.Start(options.Election.Timeout);
 
         if (await process.WaitUntilServingAsync(options, service, stop.Requested)) service.ReportReady();
         var first = await Task.WhenAny(stop.Requested, process.Completion);
@@ -53,16 +53,14 @@ internal static class RaftRun
         if (first == stop.Requested)
         {
             await process.StopAsync(await stop.Requested, stop.RequestedAgain);
-            return process.Completion.IsFaulted ? await PrintStopReasonAsync(process) : ExitCode.Ok;
+            if (!process.Completion.IsFaulted) return ExitCode.Ok;
+        }
+        else
+        {
+            await process.WaitForScriptsAsync(stop.Requested);
         }
 
-        await process.WaitForScriptsAsync(stop.Requested);
-        return await PrintStopReasonAsync(process);
-    }
-
-    /// <summary>Prints why the node stopped by itself (fail-stop).</summary>
-    private static async Task<int> PrintStopReasonAsync(NodeProcess process)
-    {
+        // The node has stopped by itself (fail-stop).
         try
         {
             await process.Completion;

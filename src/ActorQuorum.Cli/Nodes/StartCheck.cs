@@ -23,24 +23,44 @@ internal static class StartCheck
     {
         using var loggers = new SerilogLoggerFactory(Serilog.Core.Logger.None);
         List<string> problems = [];
-        await TryAsync(Task.Run(() => RoleScripts.Check(options.Roles)), problems);
+        await TryAsync(Task.Run(() => RoleScripts.Check(options.Roles)));
         if (options.Election.Protocol == ElectionProtocol.Constant)
         {
             var voting = VotingNodeOptions.From(options);
-            await TryAsync(Task.Run(() => VotingStartup.Check(voting)), problems);
+            await TryAsync(Task.Run(() => VotingStartup.Check(voting)));
             var system = VotingStartup.DescribeSystem(voting, new(voting.ListenAddress, voting.Port), loggers);
-            await TryAsync(NodeSystem.CheckAsync(system), problems);
+            await TryAsync(NodeSystem.CheckAsync(system));
         }
         else
         {
             var system = ProductionEnvironment.CreateSystemOptions(options, ClusterIdentity.Create(options), loggers);
-            await TryAsync(NodeSystem.CheckAsync(system), problems);
-            await TryAsync(Task.Run(() => EtcdServer.CheckCertificates(options)), problems);
-            await TryAsync(BackupSettingsValidator.CheckAsync(options, TimeProvider.System), problems);
+            await TryAsync(NodeSystem.CheckAsync(system));
+            await TryAsync(Task.Run(() => EtcdServer.CheckCertificates(options)));
+            await TryAsync(BackupSettingsValidator.CheckAsync(options, TimeProvider.System));
             problems.AddRange(FindSharedPorts(options, system.Listen ?? system.Address));
         }
 
         return problems;
+
+        async Task TryAsync(Task step)
+        {
+            try
+            {
+                await step;
+            }
+            catch (UnusableScriptException e)
+            {
+                problems.Add($"roles.{e.Message}");
+            }
+            catch (ArgumentException e)
+            {
+                problems.Add(VotingProcess.GetMessage(e));
+            }
+            catch (Exception e) when (e is ConfigurationException or IOException or UnauthorizedAccessException)
+            {
+                problems.Add(e.Message);
+            }
+        }
     }
 
     /// <summary>
@@ -60,26 +80,6 @@ internal static class StartCheck
             foreach (var fault in port.Faults) yield return $"{fault.Description} {fault.Remedy}";
             foreach (var end in port.Loaded.Expirations.Where(end => end.Time < DateTimeOffset.UtcNow))
                 yield return $"The certificate in {end.File.Name} expired at {end.Time:u}. Put a renewed one into {end.File.Path}.";
-        }
-    }
-
-    private static async Task TryAsync(Task step, List<string> problems)
-    {
-        try
-        {
-            await step;
-        }
-        catch (UnusableScriptException e)
-        {
-            problems.Add($"roles.{e.Message}");
-        }
-        catch (ArgumentException e)
-        {
-            problems.Add(VotingProcess.GetMessage(e));
-        }
-        catch (Exception e) when (e is ConfigurationException or IOException or UnauthorizedAccessException)
-        {
-            problems.Add(e.Message);
         }
     }
 

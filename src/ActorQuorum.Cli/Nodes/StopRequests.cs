@@ -30,7 +30,6 @@ internal sealed class StopRequests : IDisposable
     private readonly PosixSignalRegistration[] _signals;
     private readonly CancellationTokenRegistration _serviceStop;
     private readonly bool _belongsToCluster;
-    private readonly bool _readsKeyPresses;
 
     /// <param name="belongsToCluster">
     /// Whether <c>cluster</c> started this process and owns its standard input. If so, end of input means that <c>cluster</c> is
@@ -40,7 +39,6 @@ internal sealed class StopRequests : IDisposable
     public StopRequests(bool belongsToCluster, bool readsKeyPresses = false)
     {
         _belongsToCluster = belongsToCluster;
-        _readsKeyPresses = readsKeyPresses && !Console.IsInputRedirected;
         _signals =
         [
             PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal),
@@ -49,7 +47,10 @@ internal sealed class StopRequests : IDisposable
         ];
         _serviceStop = WindowsService.Stopping.Register(Request);
         if (belongsToCluster || !Terminal.IsBackgroundJob())
-            new Thread(_readsKeyPresses ? ListenForKeys : Listen) { IsBackground = true, Name = "stdin" }.Start();
+            new Thread(readsKeyPresses && !Console.IsInputRedirected ? ListenForKeys : Listen)
+            {
+                IsBackground = true, Name = "stdin",
+            }.Start();
     }
 
     public Task<StopRequest> Requested => _requested.Task;

@@ -1,8 +1,6 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Configuration;
-using ActorQuorum.Platform.Files;
-using ActorQuorum.RoleScripting;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Voting;
 using Microsoft.Extensions.Logging;
@@ -41,14 +39,6 @@ internal sealed class VotingProcess(VotingNode node, ILogger logger)
         catch (ArgumentException e)
         {
             throw CommandFailedException.Usage(GetMessage(e), e);
-        }
-        catch (UnusableScriptException e)
-        {
-            throw CommandFailedException.Usage(e.Message, e);
-        }
-        catch (Exception e) when (e.IsIOError)
-        {
-            throw new CommandFailedException(e.Message, e);
         }
 
         return await new VotingProcess(node, loggers.CreateLogger<VotingProcess>()).ServeAsync(stop, service);

@@ -11,13 +11,11 @@ using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Offline;
 
-/// <summary>The common parts of commands that change a node's data directory: options, confirmation and errors.</summary>
+/// <summary>The common parts of commands that change a node's data directory: options, confirmation and messages.</summary>
 internal sealed class OfflineNode : IOptionGroup
 {
     private readonly ConfigurationOptions _configuration = new();
     private readonly Confirmation _confirmation = new();
-
-    public static ulong NewClusterId() => QuorumNode.NewId();
 
     /// <summary>Returns a number that identifies a new or reset data directory, and is greater than all earlier such numbers.</summary>
     public static ulong NewIncarnation() => new Incarnations(TimeProvider.System).Next();
@@ -77,39 +75,6 @@ internal sealed class OfflineNode : IOptionGroup
         var options = _configuration.Load(parsed);
         foreach (var warning in options.Warnings) ErrorLine.Write(warning);
         return options;
-    }
-
-    /// <summary>Runs an operation on the data directory, and reports I/O errors as command failures.</summary>
-    public static T Run<T>(Func<T> work)
-    {
-        try
-        {
-            return work();
-        }
-        catch (Exception e) when (e.IsIOError)
-        {
-            throw new CommandFailedException(e.Message, e);
-        }
-    }
-
-    /// <summary>Runs <paramref name="whenStopped"/>, or <paramref name="whenRunning"/> if a node has locked the data directory.</summary>
-    public static async Task RunAsync(Action whenStopped, Func<DataDirectoryException, Task> whenRunning)
-    {
-        try
-        {
-            try
-            {
-                whenStopped();
-            }
-            catch (DataDirectoryException e) when (e.IsInUse)
-            {
-                await whenRunning(e);
-            }
-        }
-        catch (Exception e) when (e.IsIOError)
-        {
-            throw new CommandFailedException(e.Message, e);
-        }
     }
 
     /// <inheritdoc cref="Confirmation.Require"/>

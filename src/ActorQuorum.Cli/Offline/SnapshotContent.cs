@@ -19,21 +19,21 @@ internal sealed record SnapshotContent(SnapshotHeader Header, long Revision, lon
         var file = LocalFile.OpenRead(path);
         var sizeBytes = file.Length;
         using var reader = new SnapshotReader(file, path, withHash: true);
-        if (reader.Header.HasReferences) return ReadWithValueFiles(path, sizeBytes);
+        if (reader.Header.HasReferences)
+        {
+            using var backup = BackupFile.Read(new LocalFileSystem(), LocalFile.OpenRead(path), path, inlineBytes: 0);
+            var store = backup.Store;
+            return new(backup.Header, store.Revision, store.View.Keys.Live, sizeBytes, Convert.ToHexStringLower(backup.Hash))
+            {
+                ValueDirectory = backup.ValueDirectory,
+            };
+        }
+
         var state = StateHeader.Read(reader);
         reader.Skip();
         reader.Finish();
         var hash = new byte[SnapshotFormat.HashBytes];
         file.Read(sizeBytes - hash.Length, hash);
         return new(reader.Header, state.Revision, state.LiveKeyCount, sizeBytes, Convert.ToHexStringLower(hash));
-    }
-
-    private static SnapshotContent ReadWithValueFiles(string path, long sizeBytes)
-    {
-        using var backup = BackupFile.Read(new LocalFileSystem(), LocalFile.OpenRead(path), path, inlineBytes: 0);
-        return new(backup.Header, backup.Store.Revision, backup.Store.View.Keys.Live, sizeBytes, Convert.ToHexStringLower(backup.Hash))
-        {
-            ValueDirectory = backup.ValueDirectory,
-        };
     }
 }

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Platform.Files;
-using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Cli.Offline;
 
@@ -11,8 +10,6 @@ namespace ActorQuorum.Cli.Offline;
 /// </summary>
 internal sealed class SnapshotOutput : IDisposable
 {
-    private const int StandardOutput = 1;
-
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
     private readonly Stream _output = Open();
@@ -54,7 +51,7 @@ internal sealed class SnapshotOutput : IDisposable
     private static Stream Open()
     {
         if (OperatingSystem.IsWindows()) return Console.OpenStandardOutput();
-        var pipe = new FileStream(new SafeFileHandle(StandardOutput, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        var pipe = new FileStream(Console.OpenStandardOutputHandle(), FileAccess.Write, bufferSize: 0);
         if (!pipe.CanSeek) return pipe;
         pipe.Dispose();
         return Console.OpenStandardOutput();

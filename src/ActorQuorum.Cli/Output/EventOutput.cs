@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Globalization;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using ActorQuorum.Cli.Invocation;
@@ -21,7 +20,6 @@ namespace ActorQuorum.Cli.Output;
 internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOffsets, bool isExact = false)
 {
     private const int ShortLength = 60;
-    private static readonly JsonWriterOptions s_options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Returns a payload without white space, or null if it is not JSON of up to 64 levels.</summary>
     public static byte[]? Compact(byte[] payload)
@@ -96,7 +94,7 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
     private static byte[] Render(Action<Utf8JsonWriter> write)
     {
         var buffer = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(buffer, s_options)) write(json);
+        using (var json = new Utf8JsonWriter(buffer, JsonOutput.Options)) write(json);
         return buffer.WrittenSpan.ToArray();
     }
 

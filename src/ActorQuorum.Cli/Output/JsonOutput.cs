@@ -8,7 +8,7 @@ namespace ActorQuorum.Cli.Output;
 internal static class JsonOutput
 {
     // Like etcdctl, leave the + in base64 unescaped. Escaping it matters only in HTML.
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static void Print(JsonObject document) => Print(json => document.WriteTo(json));
 

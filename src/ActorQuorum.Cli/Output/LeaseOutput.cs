@@ -47,11 +47,10 @@ internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? Remai
 
     private void PrintTable()
     {
-        var table = Tables.Create("id", "ttl", "remaining", "keys");
-        table.AddRow(
-            LeaseSyntax.FormatId(Id), Seconds(TtlSeconds), Seconds(RemainingSeconds),
-            Tables.Escape(Keys is null ? "" : string.Join(' ', Keys.Select(key => PairTable.Text(key)))));
-        Tables.Print(table);
+        var keys = string.Join(' ', (Keys ?? []).Select(key => PairTable.Text(key)));
+        Tables.Print(
+            ["id", "ttl", "remaining", "keys"], [Id],
+            id => [LeaseSyntax.FormatId(id), Seconds(TtlSeconds), Seconds(RemainingSeconds), keys]);
     }
 
     private static string Seconds(long? seconds) => seconds is { } number ? $"{number}s" : "";

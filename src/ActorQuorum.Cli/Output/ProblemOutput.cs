@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
 
@@ -30,7 +31,7 @@ internal static class ProblemOutput
     /// Describes how many more voters can fail without losing the quorum, preferring the leader's count. Returns null for etcd.
     /// </summary>
     public static string? DescribeSpareVoters(IEnumerable<StatusResponse> statuses) =>
-        statuses.Where(status => status.HasSpareVoters).MaxBy(status => status.Leader == status.Header.MemberId) is { } best
+        statuses.Where(status => status.HasSpareVoters).MaxBy(status => status.IsLeader) is { } best
             ? $"voters that may fail: {best.SpareVoters}"
             : null;
 

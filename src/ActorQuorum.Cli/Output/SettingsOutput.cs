@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration.Loading;
-using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
@@ -22,9 +21,7 @@ internal static class SettingsOutput
         }
         else if (format == OutputFormat.Table)
         {
-            var table = Tables.Create("key", "value", "source");
-            foreach (var (key, value, source) in settings) table.AddRow(Markup.Escape(key), Markup.Escape(value), Markup.Escape(source));
-            Tables.Print(table);
+            Tables.Print(["key", "value", "source"], settings, setting => [setting.Key, setting.Value, setting.Source]);
         }
         else
         {

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration.Reading;
-using ActorQuorum.Proofs;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Voting;
 
@@ -18,28 +17,23 @@ internal static class FaultNames
         new(SettingsSection.GetChoices<VotingFaultKind>(), StringComparer.Ordinal);
 
     /// <summary>The name that enables membership changes. They are not faults, but are also selected with <c>--faults</c>.</summary>
-    private const string Members = "members";
+    public const string Members = "members";
 
     /// <summary>The name that enables a rolling upgrade.</summary>
-    private const string Upgrades = "upgrades";
+    public const string Upgrades = "upgrades";
 
     public static string All => string.Join(", ", ByName.Keys.Concat([Members, Upgrades]).Order(StringComparer.Ordinal));
 
     /// <summary>Parses names that are separated by commas, or <c>all</c> or <c>none</c>.</summary>
-    /// <returns>
-    /// The faults, and predicates that return whether a seed's run includes membership changes and an upgrade. With <c>all</c>, only
-    /// some seeds include them, because some bugs appear only with a fixed membership or release.
-    /// </returns>
     /// <exception cref="CommandFailedException">There is no fault with this name.</exception>
-    public static (ImmutableArray<FaultKind> Faults, Predicate<ulong> ChangesMembers, Predicate<ulong> Upgrades) Parse(string text)
+    public static ImmutableArray<FaultKind> Parse(string text) => text switch
     {
-        if (text == "all") return (Nemesis.All, seed => FullWorkload.For(seed).Changes, seed => FullWorkload.For(seed).Upgrades);
-        if (text == "none") return ([], _ => false, _ => false);
-        var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        var changesMembers = names.Contains(Members);
-        var upgrades = names.Contains(Upgrades);
-        return ([.. names.Where(name => name is not (Members or Upgrades)).Select(ParseFault)], _ => changesMembers, _ => upgrades);
-    }
+        "all" => Nemesis.All,
+        "none" => [],
+        _ => [.. Split(text).Where(name => name is not (Members or Upgrades)).Select(ParseFault)],
+    };
+
+    public static string[] Split(string text) => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Parses the names of faults for the broadcast election.</summary>
     /// <exception cref="CommandFailedException">There is no fault with this name.</exception>
@@ -47,7 +41,7 @@ internal static class FaultNames
     {
         "all" => [.. VotingByName.Values],
         "none" => [],
-        _ => [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(ParseVotingFault)],
+        _ => [.. Split(text).Select(ParseVotingFault)],
     };
 
     private static VotingFaultKind ParseVotingFault(string name) =>

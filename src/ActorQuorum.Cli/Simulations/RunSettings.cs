@@ -12,19 +12,19 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
 {
     public const int MaxNodes = 15;
 
-    private readonly (ImmutableArray<FaultKind> Allowed, Predicate<ulong> ChangesMembers, Predicate<ulong> Upgrades) _faults =
-        FaultNames.Parse(Faults);
+    private readonly ImmutableArray<FaultKind> _faults = FaultNames.Parse(Faults);
 
     public static RunSettings Default { get; } = new(5, TimeSpan.FromSeconds(30), "all");
 
-    public SimulationOptions CreateOptions(ulong seed) => FullWorkload.For(seed) with
+    public SimulationOptions CreateOptions(ulong seed)
     {
-        Nodes = Nodes,
-        Duration = Duration,
-        Faults = _faults.Allowed,
-        Changes = _faults.ChangesMembers(seed),
-        Upgrades = _faults.Upgrades(seed),
-    };
+        var options = FullWorkload.For(seed) with { Nodes = Nodes, Duration = Duration, Faults = _faults };
+
+        // With all faults, only some seeds have membership changes or an upgrade, because some bugs appear only without them.
+        if (Faults == "all") return options;
+        var names = FaultNames.Split(Faults);
+        return options with { Changes = names.Contains(FaultNames.Members), Upgrades = names.Contains(FaultNames.Upgrades) };
+    }
 
     public string GetReplayCommand(ulong seed) =>
         $"aq simulate --seed {seed} --nodes {Nodes} --duration {Duration.TotalSeconds} --faults {Faults}";

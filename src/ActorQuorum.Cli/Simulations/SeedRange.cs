@@ -12,8 +12,7 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
     /// <exception cref="CommandFailedException">The text is not a valid range.</exception>
     public static SeedRange Parse(string text)
     {
-        var parts = text.Split("..");
-        if (parts.Length != 2 || !TryParse(parts[0], out var first) || !TryParse(parts[1], out var last))
+        if (text.Split("..") is not [var start, var end] || !TryParse(start, out var first) || !TryParse(end, out var last))
             throw CommandFailedException.Usage($"'{text}' is not a range of seeds: write --seeds 1..1000.");
         if (last < first)
             throw CommandFailedException.Usage($"the range {text} is in the wrong order: write --seeds {last}..{first}.");

@@ -21,8 +21,10 @@ internal static class Comparison
         var (operand, end) = ReadOperand(rest, sign.Length, '\0');
         if (rest[end..].Trim().Length > 0) throw Malformed();
         if (key.Length == 0) throw new FormatException("KEY is empty");
-        var compare = new Compare { Key = keys.Range(key, null, false, false).First, Result = Result(sign) };
-        SetTarget(compare, line[..open].Trim(), operand);
+        var result = Result(sign);
+        var compare = ParseTarget(line[..open].Trim(), operand);
+        compare.Key = keys.ToStoredKey(key);
+        compare.Result = result;
         return compare;
     }
 
@@ -38,34 +40,15 @@ internal static class Comparison
         _ => throw new FormatException($"'{sign}' is not a comparison operator: use = != < or >"),
     };
 
-    private static void SetTarget(Compare compare, string target, string operand)
+    private static Compare ParseTarget(string target, string operand) => target switch
     {
-        switch (target)
-        {
-            case "value" or "val":
-                compare.Target = Compare.Types.CompareTarget.Value;
-                compare.Value = ByteString.CopyFromUtf8(operand);
-                break;
-            case "version" or "ver":
-                compare.Target = Compare.Types.CompareTarget.Version;
-                compare.Version = Number(operand);
-                break;
-            case "create" or "c":
-                compare.Target = Compare.Types.CompareTarget.Create;
-                compare.CreateRevision = Number(operand);
-                break;
-            case "mod" or "m":
-                compare.Target = Compare.Types.CompareTarget.Mod;
-                compare.ModRevision = Number(operand);
-                break;
-            case "lease":
-                compare.Target = Compare.Types.CompareTarget.Lease;
-                compare.Lease = Number(operand);
-                break;
-            default:
-                throw new FormatException($"'{target}' cannot be compared: use value, version, create, mod or lease");
-        }
-    }
+        "value" or "val" => new() { Target = Compare.Types.CompareTarget.Value, Value = ByteString.CopyFromUtf8(operand) },
+        "version" or "ver" => new() { Target = Compare.Types.CompareTarget.Version, Version = Number(operand) },
+        "create" or "c" => new() { Target = Compare.Types.CompareTarget.Create, CreateRevision = Number(operand) },
+        "mod" or "m" => new() { Target = Compare.Types.CompareTarget.Mod, ModRevision = Number(operand) },
+        "lease" => new() { Target = Compare.Types.CompareTarget.Lease, Lease = Number(operand) },
+        _ => throw new FormatException($"'{target}' cannot be compared: use value, version, create, mod or lease"),
+    };
 
     private static long Number(string operand) =>
         long.TryParse(operand, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)

@@ -23,7 +23,7 @@ internal sealed class RequestLine(Keyspace keys)
         var words = ShellWords.Split(line);
         if (words[0] is not ("put" or "get" or "del")) throw new FormatException($"'{words[0]}' is not a request: use put, get or del");
         var parsed = Root.Parse(words, new ParserConfiguration { ResponseFileTokenReplacer = null });
-        if (parsed.Errors.Count > 0) throw new FormatException(string.Join(" ", parsed.Errors.Select(error => error.Message)));
+        if (parsed.Errors.Count > 0) throw new FormatException(string.Join(" ", parsed.Errors));
         if (MisspelledOptions.Find(parsed) is { } usageError) throw new FormatException(usageError);
         try
         {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Debugging;
@@ -46,15 +45,12 @@ internal static class DebugCommand
         if (node is not null && EndpointAddress.Parse(node) is { } address) return [new("", address)];
         var members = (await etcd.MembersAsync()).Members.OrderBy(member => member.Name, StringComparer.Ordinal).ToArray();
         if (node is null) return [.. members.Select(ToTarget)];
-        var match = members.FirstOrDefault(member => member.Name == node || MatchesId(member.ID, node));
+        var match = members.FirstOrDefault(member => member.Name == node || member.HasId(node));
         return match is not null
             ? [ToTarget(match)]
             : throw new CommandFailedException(
                 $"'{node}' is not a member; the members are {string.Join(", ", members.Select(member => member.Name))}.");
     }
-
-    private static bool MatchesId(ulong id, string text) =>
-        ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var parsedId) && parsedId == id;
 
     private static MemberDump ToTarget(Member member) => new(
         member.Name,

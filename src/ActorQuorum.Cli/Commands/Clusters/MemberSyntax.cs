@@ -51,25 +51,23 @@ internal static class MemberSyntax
     /// <exception cref="CommandFailedException">There is no such member.</exception>
     public static IReadOnlyList<Member> Find(IReadOnlyList<Member> members, IEnumerable<string> words) => [.. words.Select(word =>
         members.FirstOrDefault(member => member.Name == word)
-        ?? members.FirstOrDefault(member => Invocation.Show.Id(member.ID) == word.ToLowerInvariant().TrimStart('0'))
+        ?? members.FirstOrDefault(member => member.HasId(word))
         ?? throw new CommandFailedException(
             $"there is no member '{word}'; the members are "
             + $"{string.Join(", ", members.Select(member => member.Name.Length > 0 ? member.Name : Invocation.Show.Id(member.ID)))}."))];
 
+    public static bool HasId(this Member member, string word) => Invocation.Show.Id(member.ID) == word.ToLowerInvariant().TrimStart('0');
+
     private static AddedMember? Parse(string word, ArgumentResult result)
     {
-        var equals = word.IndexOf('=');
-        var addresses = equals < 0 ? [] : word[(equals + 1)..].Split(',');
-        if (equals <= 0 || addresses.Length > 2 || MembersReader.ValidateName(word[..equals]) is not null
-            || addresses.Any(address => ToUrl(address) is null))
+        if (word.Split('=', 2) is [var name, var addresses] && MembersReader.ValidateName(name) is null)
         {
-            result.AddError($"'{word}' is not a valid member. Use NAME=PEER,CLIENT, such as n4=127.0.0.1:7104,127.0.0.1:2394.");
-            return null;
+            var urls = Array.ConvertAll(addresses.Split(','), ToUrl);
+            if (urls is [not null] or [not null, not null])
+                return new() { Name = name, PeerURL = urls[0], ClientURL = urls.ElementAtOrDefault(1) ?? "" };
         }
 
-        return new AddedMember
-        {
-            Name = word[..equals], PeerURL = ToUrl(addresses[0]), ClientURL = addresses.Length > 1 ? ToUrl(addresses[1]) : "",
-        };
+        result.AddError($"'{word}' is not a valid member. Use NAME=PEER,CLIENT, such as n4=127.0.0.1:7104,127.0.0.1:2394.");
+        return null;
     }
 }

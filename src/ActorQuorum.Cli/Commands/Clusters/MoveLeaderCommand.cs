@@ -46,7 +46,7 @@ internal static class MoveLeaderCommand
         {
             if (!statusCall.IsCompletedSuccessfully) continue;
             var (endpoint, status) = await statusCall;
-            if (status.Leader == status.Header.MemberId) return endpoint;
+            if (status.IsLeader) return endpoint;
             if (members.FirstOrDefault(member => member.ID == status.Leader) is { ClientURLs: [var url, ..] } leader)
                 hint = $" The leader is {leader.Name}: pass --endpoints {url}.";
         }

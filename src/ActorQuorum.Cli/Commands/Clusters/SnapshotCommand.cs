@@ -5,7 +5,6 @@ using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Offline;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
@@ -51,22 +50,15 @@ internal static class SnapshotCommand
         {
             var path = parsed.GetRequiredValue(file);
             if (path != "-") NewFile.Check(path);
-            try
+            if (parsed.GetValue(offline))
             {
-                if (parsed.GetValue(offline))
-                {
-                    SaveOffline(client.Options.LoadNode(parsed), path).Print(client.Format, path);
-                    return;
-                }
+                SaveOffline(client.Options.LoadNode(parsed), path).Print(client.Format, path);
+                return;
+            }
 
-                var sources = new BackupSources(client.Etcd.Session, client.Timeout, parsed.GetValue(stale), client.Stop);
-                if (path == "-") await SnapshotDownload.PrintAsync(sources, client.Stop);
-                else (await SnapshotDownload.SaveAsync(sources, path, client.Stop)).Print(client.Format, path);
-            }
-            catch (Exception e) when (e.IsIOError)
-            {
-                throw new CommandFailedException(e.Message, e);
-            }
+            var sources = new BackupSources(client.Etcd.Session, client.Timeout, parsed.GetValue(stale), client.Stop);
+            if (path == "-") await SnapshotDownload.PrintAsync(sources, client.Stop);
+            else (await SnapshotDownload.SaveAsync(sources, path, client.Stop)).Print(client.Format, path);
         });
     }
 
@@ -92,12 +84,11 @@ internal static class SnapshotCommand
         {
             file, output, skipHashCheck,
         };
-        command.SetAction(parsed => OfflineNode.Run(() =>
+        command.SetAction(parsed =>
         {
             var path = parsed.GetRequiredValue(file);
             SnapshotSummary.ReadAndVerify(path, parsed.GetValue(skipHashCheck)).Print(output.GetValue(parsed), path);
-            return ExitCode.Ok;
-        }));
+        });
         return command;
     }
 }

@@ -38,12 +38,12 @@ internal static class SnapshotExportCommand
         {
             backup, file, etcd, passwords,
         };
-        command.SetAction(parsed => OfflineNode.Run(
-            () => Export(parsed.GetRequiredValue(backup), parsed.GetRequiredValue(file), parsed.GetValue(passwords) ?? [])));
+        command.SetAction(
+            parsed => Export(parsed.GetRequiredValue(backup), parsed.GetRequiredValue(file), parsed.GetValue(passwords) ?? []));
         return command;
     }
 
-    private static int Export(string source, string path, string[] users)
+    private static void Export(string source, string path, string[] users)
     {
         var temporaryFolder = $"{path}.part";
         NewFile.Check(path, createsFolder: true);
@@ -64,7 +64,6 @@ internal static class SnapshotExportCommand
                 new LocalFileSystem(), file, source, inlineBytes: 0, MemoryBytes / 4,
                 () => new(new LocalFileSystem(), Path.Combine(temporaryFolder, "index"), new() { IndexMemoryBytes = MemoryBytes }));
             Write(backup, path, temporaryFolder, passwords);
-            return ExitCode.Ok;
         }
         finally
         {

@@ -81,7 +81,7 @@ internal sealed class SnapshotRestoreCommand
         {
             _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck, _intent, _configuration, _etcd,
         };
-        command.SetAction(parsed => OfflineNode.Run(() => Restore(parsed)));
+        command.SetAction(Restore);
         return command;
     }
 
@@ -100,7 +100,7 @@ internal sealed class SnapshotRestoreCommand
         return options;
     }
 
-    private int Restore(ParseResult parsed)
+    private void Restore(ParseResult parsed)
     {
         var path = parsed.GetRequiredValue(_file);
         var configured = LoadOptions(parsed);
@@ -137,7 +137,6 @@ internal sealed class SnapshotRestoreCommand
 
         if (restore.Intent != ClusterIntent.Fork) OfflineNode.AdviseJoin(options);
         if (Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory)) PrintStartCommand(parsed, options);
-        return ExitCode.Ok;
     }
 
     /// <summary>Whether an ActorQuorum configuration describes the new cluster, rather than etcdutl's flags or their defaults.</summary>
@@ -193,7 +192,7 @@ internal sealed class SnapshotRestoreCommand
     private static void RestoreAlone(IFile file, string path, SnapshotRestore restore, NodeOptions options)
     {
         var now = DateTimeOffset.UtcNow;
-        var (header, identity) = restore.RestoreAlone(file, path, OfflineNode.NewClusterId, now);
+        var (header, identity) = restore.RestoreAlone(file, path, QuorumNode.NewId, now);
         OfflineNode.WarnAboutClock(new(now, header.Created));
         PrintOrigin(options, header);
         Console.WriteLine($"""

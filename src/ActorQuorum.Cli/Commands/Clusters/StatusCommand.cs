@@ -52,26 +52,16 @@ internal static class StatusCommand
 
     private static async Task<Row> GetRowAsync(EtcdClient etcd, Endpoint endpoint)
     {
+        StatusResponse? status = null;
         try
         {
-            var status = await etcd.StatusAsync(endpoint);
-            return new Row(endpoint.Address, status, null) { Members = await GetMembersAsync(etcd, endpoint) };
+            status = await etcd.StatusAsync(endpoint);
+            return new Row(endpoint.Address, status, null) { Members = (await etcd.MembersAsync(endpoint)).Members };
         }
         catch (CallFailedException e)
         {
-            return new Row(endpoint.Address, null, e.Message);
-        }
-    }
-
-    private static async Task<IReadOnlyList<Member>> GetMembersAsync(EtcdClient etcd, Endpoint endpoint)
-    {
-        try
-        {
-            return (await etcd.MembersAsync(endpoint)).Members;
-        }
-        catch (CallFailedException)
-        {
-            return [];
+            // If only the member list is missing, the row shows IDs instead of names.
+            return new Row(endpoint.Address, status, status is null ? e.Message : null);
         }
     }
 
@@ -97,8 +87,8 @@ internal static class StatusCommand
 
     private static object?[] Columns(Row row) => row.Status is { } status
         ? [
-            row.Address, row.Name, Role(status), status.RaftTerm, status.RaftIndex, status.RaftAppliedIndex, status.DbSize, Version(status),
-            status.DataDirectory,
+            row.Address, row.Name, Role(status), status.RaftTerm, status.RaftIndex, status.RaftAppliedIndex, status.DbSize,
+            status.DisplayVersion, status.DataDirectory,
         ]
         : [row.Address, "", row.Reason, "", "", "", "", "", ""];
 
@@ -120,7 +110,8 @@ internal static class StatusCommand
         details.Columns[^1].NoWrap = false;
         foreach (var row in rows)
             if (row.Status is { } status)
-                details.AddRow(Tables.Escape(row.Name), Tables.Escape(Version(status)), Level(status), Tables.Escape(status.DataDirectory));
+                details.AddRow(
+                    Tables.Escape(row.Name), Tables.Escape(status.DisplayVersion), Level(status), Tables.Escape(status.DataDirectory));
         if (details.Rows.Count > 0) Tables.Print(details);
         SpaceOutput.PrintTable(rows.Select(row => (row.Name, row.Status)));
 
@@ -171,8 +162,8 @@ internal static class StatusCommand
             ["size_bytes"] = status.DbSize,
         };
         SpaceOutput.AddTo(json, status);
-        json["version"] = Version(status);
-        if (IsActorQuorum(status))
+        json["version"] = status.DisplayVersion;
+        if (status.IsActorQuorum)
         {
             json["feature_level"] = status.FeatureLevel;
             json["supported_feature_level"] = status.SupportedFeatureLevel;
@@ -184,16 +175,12 @@ internal static class StatusCommand
         return json;
     }
 
-    private static bool IsActorQuorum(StatusResponse status) => status.ProductVersion.Length > 0;
-
-    private static string Version(StatusResponse status) => IsActorQuorum(status) ? status.ProductVersion : $"etcd {status.Version}";
-
     /// <summary>
     /// Returns the cluster's feature level (the set of commands and formats that all members understand), and the highest level that the
     /// node supports if that is higher.
     /// </summary>
     private static string Level(StatusResponse status) =>
-        !IsActorQuorum(status) ? ""
+        !status.IsActorQuorum ? ""
         : status.SupportedFeatureLevel > status.FeatureLevel ? $"{status.FeatureLevel} (supports {status.SupportedFeatureLevel})"
         : $"{status.FeatureLevel}";
 
@@ -201,7 +188,7 @@ internal static class StatusCommand
     {
         { Leader: 0 } => "no leader",
         { IsLearner: true } => "learner",
-        _ when status.Leader == status.Header.MemberId => "leader",
+        _ when status.IsLeader => "leader",
         _ => "follower",
     };
 

@@ -88,7 +88,7 @@ internal static class JournalBackupCommands
         var names = topologies[0].Clusters.Select(cluster => cluster.Name).ToList();
         if (Array.Exists(topologies, topology => topology.Map?.NextMove is not null
             || !topology.Clusters.Select(cluster => cluster.Name).SequenceEqual(names)))
-            throw Fail("adding a cluster has not finished for each key prefix. Run `aq journal grow` again");
+            throw new CommandFailedException("adding a cluster has not finished for each key prefix. Run `aq journal grow` again.");
         var index = new BackupIndex(Guid.NewGuid().ToString("N"), connections.ConvertAll(opened => opened.Router.Keys.Prefix), []);
         var otherJournals = await FindOtherJournalsAsync(journal.Connection, topologies[0], index.KeyPrefixes);
         try
@@ -108,7 +108,8 @@ internal static class JournalBackupCommands
 
             foreach (var (connection, topology) in connections.Zip(topologies))
                 if (await connection.Router.RequireAllAsync(CancellationToken.None) != topology)
-                    throw Fail($"the journal's clusters changed during the backup. Delete {folder}, and run the command again");
+                    throw new CommandFailedException(
+                        $"the journal's clusters changed during the backup. Delete {folder}, and run the command again.");
             var unchanged = (await FindOtherJournalsAsync(journal.Connection, topologies[0], index.KeyPrefixes)).Intersect(otherJournals)
                 .ToList();
             index.KeyPrefixes.AddRange(unchanged.Where(other => other.Version is not null).Select(other => other.Prefix));
@@ -175,7 +176,7 @@ internal static class JournalBackupCommands
             throw UsageError("two clusters have the same data directory. Give each its own node.data-dir");
         var endpoints = index.Endpoints.ToDictionary(cluster => cluster.Key, cluster => ChooseEndpoints(cluster.Key, cluster.Value));
         ValidateEndpoints(index, endpoints, targets, isCopy: intent == ClusterIntent.Fork);
-        var forks = targets.Keys.Where(name => OfflineNode.Run(() => Check(name))).ToList();
+        var forks = targets.Keys.Where(Check).ToList();
         foreach (var (name, options) in targets)
         {
             await ClusterRestore.RunAsync(index, BackupIndex.GetPath(folder, name), CreateRestore(name), options, endpoints);
@@ -252,8 +253,6 @@ internal static class JournalBackupCommands
             throw;
         }
     }
-
-    private static CommandFailedException Fail(string problem) => new(ExitCode.Failed, $"{problem}.");
 
     private static CommandFailedException UsageError(string problem) => new(ExitCode.Usage, $"{problem}. Nothing was changed.");
 }

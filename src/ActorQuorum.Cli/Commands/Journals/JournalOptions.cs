@@ -46,8 +46,6 @@ internal sealed record OpenJournal(JournalConnection Connection, OutputFormat Fo
 /// </summary>
 internal sealed class JournalOptions(OutputFormat defaultFormat)
 {
-    private readonly ClientOptions _client = new(defaultFormat);
-
     private readonly Option<string?> _prefix = new("--key-prefix")
     {
         Description = $"The key prefix of the journal [default: {PersistenceKeys.DefaultPrefix}].", HelpName = "NAME",
@@ -84,21 +82,20 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
         command.Add(_prefix);
         if (HasSnapshots) command.Add(_snapshotPrefix);
         command.Add(_clusters);
-        command.Add(_client);
-        command.SetAction(async (parsed, _) =>
+        command.WithClient(async (parsed, client) =>
         {
             var keys = GetKeys(parsed, _prefix) ?? new(PersistenceKeys.DefaultPrefix);
             var snapshotKeys = HasSnapshots && GetKeys(parsed, _snapshotPrefix) is { } own && own.Prefix != keys.Prefix ? own : null;
             var clusters = _clusters.GetValue(parsed);
             if (FindCluster?.Invoke(parsed) is var (named, endpoints)) clusters.Endpoints[named] = endpoints;
-            using var etcd = _client.Connect(parsed);
+            var etcd = client.Etcd;
             try
             {
                 using var connection = await JournalConnection.OpenAsync(etcd, keys, clusters, AcceptsAnyMap);
                 using var snapshots = snapshotKeys is null ? null : await JournalConnection.OpenAsync(etcd, snapshotKeys, clusters, false);
                 if (WarnsIfEmpty || FailsIfEmpty) await ReportIfEmptyAsync(new(etcd.Store()), connection.Router.Keys);
                 if (HasSnapshots) await OtherPrefixes.WarnOfSnapshotsAsync(etcd.Store(), keys, snapshotKeys);
-                var journal = new OpenJournal(connection, _client.Format(parsed), _client.Timeout(parsed), _client.Endpoints(parsed));
+                var journal = new OpenJournal(connection, client.Format, client.Timeout, client.Options.Endpoints(parsed));
                 await run(parsed, journal with { SnapshotConnection = snapshots });
             }
             catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException or StaleRouteException)
@@ -109,7 +106,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
                 var message = e.Message.Split(EtcdErrors.NoUser) is [var cluster, _] ? cluster + advice : e.Message;
                 throw new CommandFailedException(GetExitCode(e), message, e);
             }
-        });
+        }, defaultFormat);
         return command;
     }
 

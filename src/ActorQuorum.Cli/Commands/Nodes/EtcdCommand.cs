@@ -2,7 +2,6 @@ using System.CommandLine;
 using ActorQuorum.Cli.EtcdFlags;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
-using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Loading;
@@ -68,7 +67,7 @@ internal static class EtcdCommand
 
         // As in etcd, the --initial-* flags apply only to the first start. Afterwards the identity stored in the data directory wins. The
         // state "existing" therefore makes the node join only if it has no stored identity, or has other members but no data yet.
-        var stored = OfflineNode.Run(() => StoredIdentity.Find(options));
+        var stored = StoredIdentity.Find(options);
         if (stored is not null) options = ApplyStoredIdentity(options, stored, flags);
         var state = flags["initial-cluster-state"];
         var joins = state?.Text == "existing" && (stored is null || (options.Members.Count > 1 && IsUnused(options)));

@@ -2,6 +2,7 @@ using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
@@ -24,11 +25,18 @@ internal static class ResetCommand
         {
             node,
         };
-        command.SetAction((parsed, _) =>
+        command.SetAction(async (parsed, _) =>
         {
             var options = node.LoadOptions(parsed);
-            return OfflineNode.RunAsync(
-                () => Reset(node, parsed, options), inUse => ResetAsync(node, parsed, options, new(options, inUse)));
+            try
+            {
+                Reset(node, parsed, options);
+            }
+            catch (DataDirectoryException e) when (e.IsInUse)
+            {
+                using var running = new RunningNode(options, e);
+                await ResetAsync(node, parsed, options, running);
+            }
         });
         return command;
     }
@@ -51,7 +59,6 @@ internal static class ResetCommand
     /// </summary>
     private static async Task ResetAsync(OfflineNode node, ParseResult parsed, NodeOptions options, RunningNode running)
     {
-        using var connection = running;
         await running.GetDumpAsync();
         node.Confirm(parsed, Warning(options));
         await running.ResetAsync();

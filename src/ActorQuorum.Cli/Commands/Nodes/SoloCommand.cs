@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Clusters;
 using ActorQuorum.Node.Instances;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
@@ -67,15 +68,24 @@ internal sealed class SoloCommand
     {
         command.Add(_node);
         command.Add(_discardOptions);
-        command.SetAction((parsed, _) =>
+        command.SetAction(async (parsed, _) =>
         {
             var options = _node.LoadOptions(parsed);
-            return OfflineNode.RunAsync(
-                () => ChangeStoppedNode(parsed, options, getIntent(parsed)),
-                inUse => _discardOptions.IsUsed(parsed)
-                    ? throw CommandFailedException.Usage(
-                        $"{options.Name} is running. Run `aq {command.Name}` without discarding keys, and then `aq give-up`.")
-                    : ChangeRunningNodeAsync(parsed, new(options, inUse), getIntent(parsed)));
+            try
+            {
+                ChangeStoppedNode(parsed, options, getIntent(parsed));
+            }
+            catch (DataDirectoryException e) when (e.IsInUse)
+            {
+                if (_discardOptions.IsUsed(parsed))
+                {
+                    throw CommandFailedException.Usage(
+                        $"{options.Name} is running. Run `aq {command.Name}` without discarding keys, and then `aq give-up`.");
+                }
+
+                using var running = new RunningNode(options, e);
+                await ChangeRunningNodeAsync(parsed, running, getIntent(parsed));
+            }
         });
         return command;
     }
@@ -92,7 +102,7 @@ internal sealed class SoloCommand
         var lost = _discardOptions.Choose(parsed, state, options.Name);
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         _node.Confirm(parsed, GetWarning(options.Name, intent, state.LastIndex, state.LastTerm));
-        var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow, lost, intent);
+        var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, QuorumNode.NewId, DateTimeOffset.UtcNow, lost, intent);
 
         // The key index was corrupt, and was rebuilt from the keys that could still be read.
         if (state.Salvage is { } salvage)
@@ -108,7 +118,6 @@ internal sealed class SoloCommand
 
     private async Task ChangeRunningNodeAsync(ParseResult parsed, RunningNode running, ClusterIntent intent)
     {
-        using var connection = running;
         var dump = await running.GetDumpAsync();
         PrintLogState(
             dump.LastIndex, dump.LastTerm, dump.CommitIndex,

@@ -154,7 +154,7 @@ internal static class VoteCommand
             {
                 return await VotingProcess.RunAsync(CreateOptions(parsed), new LoggingOptions(), parsed.GetValue(Debug));
             }
-            catch (CommandFailedException e) when (e.InnerException is InsecurePeersException)
+            catch (InsecurePeersException e)
             {
                 // The transport's own message names settings, which this command ignores.
                 throw CommandFailedException.Usage(
@@ -215,22 +215,12 @@ internal static class VoteCommand
     /// Validates the role scripts (the programs that run when the node becomes master or slave) here, so that errors refer to command-line
     /// options instead of configuration keys.
     /// </summary>
-    private static RoleOptions CreateRoleOptions(ParseResult parsed)
+    private static RoleOptions CreateRoleOptions(ParseResult parsed) => new()
     {
-        try
-        {
-            return new RoleOptions
-            {
-                OnLeader = RoleScript.Create("--master-script", parsed.GetValue(MasterScript) ?? parsed.GetValue(MasterScriptAlias))?.Path,
-                OnFollower = RoleScript.Create("--slave-script", parsed.GetValue(SlaveScript) ?? parsed.GetValue(SlaveScriptAlias))?.Path,
-                Timeout = ScriptTimeout.GetValue(parsed),
-            };
-        }
-        catch (UnusableScriptException e)
-        {
-            throw CommandFailedException.Usage(e.Message, e);
-        }
-    }
+        OnLeader = RoleScript.Create("--master-script", parsed.GetValue(MasterScript) ?? parsed.GetValue(MasterScriptAlias))?.Path,
+        OnFollower = RoleScript.Create("--slave-script", parsed.GetValue(SlaveScript) ?? parsed.GetValue(SlaveScriptAlias))?.Path,
+        Timeout = ScriptTimeout.GetValue(parsed),
+    };
 
     private static int ParsePort(ArgumentResult result)
     {

@@ -23,17 +23,32 @@ internal sealed class EndpointOptions(string description) : IOptionGroup
         CustomParser = EndpointList.Parse,
     };
 
-    private readonly TlsOptions _tls = new();
+    // The options for TLS have the names that etcdctl uses.
+    private readonly Option<string?> _authority = FileOption(
+        "--cacert",
+        $"The certificate of the CA that signed the nodes' certificates "
+        + $"[default: ${TlsClient.AuthorityVariable}, or the system trust store].");
+
+    private readonly Option<string?> _certificate =
+        FileOption("--cert", $"The client certificate [default: ${TlsClient.CertificateVariable}].");
+
+    private readonly Option<string?> _key = FileOption("--key", $"The private key of --cert [default: ${TlsClient.KeyVariable}].");
     private readonly ConfigurationOptions _configuration = new();
 
-    public IEnumerable<Symbol> Symbols => [_endpoints, .. _tls.Symbols, .. _configuration.Symbols];
+    public IEnumerable<Symbol> Symbols => [_endpoints, _authority, _certificate, _key, .. _configuration.Symbols];
 
     public string[] GetEndpoints(ParseResult parsed) => Find(parsed).Endpoints;
 
     /// <summary>Loads the settings of the one node that the configuration names.</summary>
     public NodeOptions LoadNode(ParseResult parsed) => _configuration.Load(parsed);
 
-    public TlsClient? LoadTls(ParseResult parsed) => _tls.Load(parsed) ?? Find(parsed).Node?.LoadTls();
+    /// <summary>Reads the given TLS files, or else those of the configured node. Returns null if there are none.</summary>
+    /// <exception cref="CommandFailedException">A file cannot be used.</exception>
+    public TlsClient? LoadTls(ParseResult parsed) =>
+        TlsClient.Load(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key)) ?? Find(parsed).Node?.LoadTls();
+
+    private static Option<string?> FileOption(string name, string description) =>
+        new(name) { Description = description, HelpName = "FILE" };
 
     /// <summary>
     /// Whether the settings include a cluster's ID and members. A configuration error is then reported, because falling back to the default

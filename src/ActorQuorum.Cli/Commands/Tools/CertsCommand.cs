@@ -139,11 +139,12 @@ internal static class CertsCommand
 
     private static Node? Parse(string word, Action<string> fail)
     {
-        var equals = word.IndexOf('=');
-        var hosts = equals < 0 ? [] : word[(equals + 1)..].Split(',', StringSplitOptions.RemoveEmptyEntries);
-        hosts = Array.ConvertAll(hosts, host => host.Trim('[', ']'));
-        if (equals > 0 && hosts.Length > 0 && MembersReader.ValidateName(word[..equals]) is null && hosts.All(IsHost))
-            return new(word[..equals], hosts);
+        if (word.Split('=', 2) is [var name, var list] && MembersReader.ValidateName(name) is null)
+        {
+            var hosts = Array.ConvertAll(list.Split(',', StringSplitOptions.RemoveEmptyEntries), host => host.Trim('[', ']'));
+            if (hosts.Length > 0 && hosts.All(IsHost)) return new(name, hosts);
+        }
+
         fail($"'{word}' is not NAME=HOST,..., such as n1=10.0.0.1,n1.example.org.");
         return null;
     }

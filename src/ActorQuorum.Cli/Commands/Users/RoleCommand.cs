@@ -10,10 +10,6 @@ namespace ActorQuorum.Cli.Commands.Users;
 /// <summary><c>role</c>: manages roles and their permissions. The plain output is the same as etcdctl's.</summary>
 internal static class RoleCommand
 {
-    private const string Read = "read";
-    private const string Write = "write";
-    private const string ReadWrite = "readwrite";
-
     public static Command Build() => new DocumentedCommand(
         "role",
         "Manages roles and their permissions for keys. Users get permissions through their roles, and the root role has all permissions.",
@@ -59,8 +55,8 @@ internal static class RoleCommand
     {
         var role = Name();
         var keys = new KeyRangeSyntax();
-        var access = new Argument<string>("ACCESS") { Description = $"{Read} (includes watch), {Write} (includes delete) or {ReadWrite}." };
-        access.AcceptOnlyFromAmong(Read, Write, ReadWrite);
+        var access = new Argument<string>("ACCESS") { Description = "read (includes watch), write (includes delete) or readwrite." };
+        access.AcceptOnlyFromAmong("read", "write", "readwrite");
         var command = new DocumentedCommand(
             "grant",
             "Grants a role a permission for a key or a range. The permission replaces any existing permission for the same range.",
@@ -75,7 +71,8 @@ internal static class RoleCommand
         {
             var name = parsed.GetRequiredValue(role);
             var (first, end) = keys.Read(parsed, keyspace);
-            var permission = new Permission { PermType = ParseAccess(parsed.GetRequiredValue(access)), Key = first, RangeEnd = end };
+            var type = Enum.Parse<Permission.Types.Type>(parsed.GetRequiredValue(access), ignoreCase: true);
+            var permission = new Permission { PermType = type, Key = first, RangeEnd = end };
             return client.ChangeAuthAsync((auth, options) => auth.RoleGrantPermissionAsync(
                 new() { Name = name, Perm = permission }, options), $"Role {name} updated");
         });
@@ -103,11 +100,4 @@ internal static class RoleCommand
                 $"Permission of {(end.IsEmpty ? "key" : "range")} {AuthOutput.FormatRange(first, end)} is revoked from role {name}");
         });
     }
-
-    private static Permission.Types.Type ParseAccess(string access) => access switch
-    {
-        Read => Permission.Types.Type.Read,
-        Write => Permission.Types.Type.Write,
-        _ => Permission.Types.Type.Readwrite,
-    };
 }

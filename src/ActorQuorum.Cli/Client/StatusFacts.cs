@@ -1,0 +1,16 @@
+using ActorQuorum.Etcd;
+
+namespace ActorQuorum.Cli.Client;
+
+/// <summary>What a status response says about the server that sent it, which can be ActorQuorum or etcd.</summary>
+internal static class StatusFacts
+{
+    extension(StatusResponse status)
+    {
+        public bool IsLeader => status.Leader == status.Header.MemberId;
+
+        public bool IsActorQuorum => status.ProductVersion.Length > 0;
+
+        public string DisplayVersion => status.IsActorQuorum ? status.ProductVersion : $"etcd {status.Version}";
+    }
+}
