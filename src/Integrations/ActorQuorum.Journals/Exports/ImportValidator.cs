@@ -13,6 +13,15 @@ internal sealed class InvalidLineException(ExportItem item, string problem) : Ex
 /// <summary>One persistence ID's state in the journal, and a summary of its lines in the import file.</summary>
 internal sealed class ImportedId(IdLocation location)
 {
+    /// <summary>The sequence number of the ID's last event in the file.</summary>
+    private long _last;
+
+    /// <summary>The sum of the checksums of the ID's events in the file.</summary>
+    private long _checksum;
+
+    /// <summary>Whether events are missing between two of the file's events, and the journal does not have them either.</summary>
+    private bool _hasGap;
+
     public IdLocation Location => location;
 
     /// <summary>The highest sequence number in the journal. It rises during the import.</summary>
@@ -33,22 +42,13 @@ internal sealed class ImportedId(IdLocation location)
     /// <summary>The ID's first event in the file, without its payload.</summary>
     public ExportedEvent? First { get; set; }
 
-    /// <summary>The sequence number of the ID's last event in the file.</summary>
-    public long Last { get; set; }
-
     /// <summary>
     /// The writer hash of the file's event whose sequence number is <see cref="Head"/>, or zero if the file has no such event.
     /// </summary>
     public int WriterHashAtHead { get; set; }
 
-    /// <summary>The sum of the checksums of the ID's events in the file.</summary>
-    public long Checksum { get; set; }
-
     /// <summary>The last event up to which the file continues the journal without a gap.</summary>
     public long ContinuedTo { get; set; } = location.Record.Head;
-
-    /// <summary>Whether events are missing between two of the file's events, and the journal does not have them either.</summary>
-    public bool HasGap { get; set; }
 
     /// <summary>The tags of the file's events that the journal lacks, and null if there are any such events.</summary>
     public HashSet<string?> NewTags => field ??= [];
@@ -57,7 +57,7 @@ internal sealed class ImportedId(IdLocation location)
     public bool IsResumed => location.Record.Head < Highest && location.Record.ImportedTo == Highest;
 
     /// <summary>Whether the ID is new to the journal, and its first events are missing.</summary>
-    public bool LacksFirstEvents => location.Record.Head == 0 && (DeletedTo > 0 || First?.Event.SequenceNr > 1);
+    public bool LacksFirstEvents => location.Record.Head == 0 && MissingTo > 0;
 
     /// <summary>The sequence numbers of the ID's snapshots in the file.</summary>
     public List<long> Snapshots => field ??= [];
@@ -66,10 +66,19 @@ internal sealed class ImportedId(IdLocation location)
     public long DeletedTo => Trailer?.Deleted.SequenceNr ?? 0;
 
     /// <summary>The ID's highest sequence number according to the file, even if that event is deleted.</summary>
-    public long Highest => Math.Max(Last, DeletedTo);
+    public long Highest => Math.Max(_last, DeletedTo);
 
     /// <summary>Whether the operator has edited the ID's events in the file, so that they no longer match the trailer's checksum.</summary>
-    public bool IsEdited => Trailer is not null && Trailer.Checksum != Checksum;
+    public bool IsEdited => Trailer is not null && Trailer.Checksum != _checksum;
+
+    /// <summary>
+    /// Whether the ID has a gap between two events, or lacks its first events (up to <see cref="MissingTo"/>) although neither the journal
+    /// nor a snapshot in the file covers them.
+    /// </summary>
+    public bool IsIncomplete => _hasGap || (MissingTo > location.Record.Head && !Snapshots.Exists(number => number >= MissingTo));
+
+    /// <summary>The sequence number up to which the file lacks the ID's first events, or zero.</summary>
+    private long MissingTo => Math.Max(DeletedTo, First?.Event.SequenceNr - 1 ?? 0);
 
     /// <summary>
     /// Whether to import the snapshot with this sequence number. An actor that recovers from a snapshot skips the earlier events, and would
@@ -78,6 +87,33 @@ internal sealed class ImportedId(IdLocation location)
     /// </summary>
     public bool ShouldImportSnapshot(long snapshot) =>
         !IsEdited || (DeletedTo > 0 && snapshot == Snapshots.Where(number => number >= DeletedTo).DefaultIfEmpty(-1).Min());
+
+    /// <summary>Adds the ID's next line of the file to this summary.</summary>
+    public void Add(ExportItem item)
+    {
+        switch (item)
+        {
+            case ExportedEvent { Event.SequenceNr: var number } exported:
+                const string Rule = "List the events of a persistence ID in order, and each only once";
+                if (number <= _last) throw new InvalidLineException(item, $"follows event {_last}. {Rule}");
+                _hasGap |= First is not null && number - 1 > Math.Max(_last, Head);
+                First ??= exported with { Found = exported.Found with { Event = exported.Event with { Payload = default } } };
+                _last = number;
+                if (number > Head) NewTags.UnionWith([.. exported.Event.Tags, null]);
+                if (number == ContinuedTo + 1) ContinuedTo = number;
+                if (number == Head) WriterHashAtHead = exported.Event.WriterHash;
+                _checksum += exported.Checksum;
+                break;
+            case ExportedSnapshot snapshot:
+                Snapshots.Add(snapshot.SequenceNr);
+                break;
+            case ExportTrailer trailer:
+                Trailer = trailer;
+                break;
+            case ExportedLoss loss:
+                throw new InvalidLineException(item, $"has lost events: {loss.Problem}. Add them, and remove this line");
+        }
+    }
 }
 
 /// <summary>
@@ -101,7 +137,7 @@ internal sealed class ImportValidator(MultiClusterEventReader reader)
             Ids[id] = new(location);
         }
 
-        foreach (var item in page) Add(item, Ids[item.PersistenceId]);
+        foreach (var item in page) Ids[item.PersistenceId].Add(item);
         var known = page.OfType<ExportedEvent>().Where(exported => exported.Event.SequenceNr <= Ids[exported.PersistenceId].Head);
         var comparing = known.GroupBy(exported => exported.PersistenceId).Select(events => CompareAsync([.. events], cancellationToken));
         await Task.WhenAll(comparing).AnyContext();
@@ -148,32 +184,6 @@ internal sealed class ImportValidator(MultiClusterEventReader reader)
 
     private static bool AreEqual(StoredEvent left, StoredEvent right) => left.Timestamp == right.Timestamp
         && left.HasSameMetadata(right) && left.Payload.Bytes.AsSpan().SequenceEqual(right.Payload.Bytes);
-
-    private static void Add(ExportItem item, ImportedId id)
-    {
-        switch (item)
-        {
-            case ExportedEvent { Event.SequenceNr: var number } exported:
-                const string Rule = "List the events of a persistence ID in order, and each only once";
-                if (number <= id.Last) throw new InvalidLineException(item, $"follows event {id.Last}. {Rule}");
-                id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
-                id.First ??= exported with { Found = exported.Found with { Event = exported.Event with { Payload = default } } };
-                id.Last = number;
-                if (number > id.Head) id.NewTags.UnionWith([.. exported.Event.Tags, null]);
-                if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
-                if (number == id.Head) id.WriterHashAtHead = exported.Event.WriterHash;
-                id.Checksum += exported.Checksum;
-                break;
-            case ExportedSnapshot snapshot:
-                id.Snapshots.Add(snapshot.SequenceNr);
-                break;
-            case ExportTrailer trailer:
-                id.Trailer = trailer;
-                break;
-            case ExportedLoss loss:
-                throw new InvalidLineException(item, $"has lost events: {loss.Problem}. Add them, and remove this line");
-        }
-    }
 
     private async Task CompareAsync(List<ExportedEvent> events, CancellationToken cancellationToken)
     {

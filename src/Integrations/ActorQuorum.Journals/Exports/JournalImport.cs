@@ -95,7 +95,7 @@ internal sealed class JournalImport(JournalRouter router, MultiClusterSnapshots 
             await new IdRecordMover(router).CompleteMovesToOwnerAsync(location.Id, cancellationToken).AnyContext();
         foreach (var ids in newIds.Chunk(MaxConcurrentIds))
             await Task.WhenAll(ids.Select(id => BeginAsync(id.Key, id.Value, cancellationToken))).AnyContext();
-        IncompleteIds.AddRange(_ids.Where(id => IsIncomplete(id.Value)).Select(id => id.Key));
+        IncompleteIds.AddRange(_ids.Where(id => id.Value.IsIncomplete).Select(id => id.Key));
 
         var writer = new MultiClusterWriter(router);
         foreach (var page in ReadPages()) await WriteEventsAsync(writer, [.. page.OfType<ExportedEvent>()], cancellationToken).AnyContext();
@@ -105,16 +105,6 @@ internal sealed class JournalImport(JournalRouter router, MultiClusterSnapshots 
             var ids = page.OfType<ExportedSnapshot>().GroupBy(snapshot => snapshot.PersistenceId);
             Snapshots += (await Task.WhenAll(ids.Select(snapshotsOfId => SaveAsync(snapshotsOfId, cancellationToken))).AnyContext()).Sum();
         }
-    }
-
-    /// <summary>
-    /// Whether the ID has a gap between two events, or lacks its first events (up to <c>missingTo</c>) although neither the journal nor a
-    /// snapshot in the file covers them.
-    /// </summary>
-    private static bool IsIncomplete(ImportedId id)
-    {
-        var missingTo = Math.Max(id.DeletedTo, id.First?.Event.SequenceNr - 1 ?? 0);
-        return id.HasGap || (missingTo > id.Location.Record.Head && !id.Snapshots.Exists(number => number >= missingTo));
     }
 
     private async Task ApplyChoiceAsync(CancellationToken cancellationToken)
