@@ -1,6 +1,5 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.JournalFormats;
-using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Stores;
 

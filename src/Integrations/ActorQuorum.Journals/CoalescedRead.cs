@@ -37,7 +37,7 @@ internal sealed class CoalescedRead(QuorumStore store, KeyInterval keys)
         {
             try
             {
-                callers.SetResult(await store.RangeAsync(StoreReader.Request(keys, 0), CancellationToken.None).AnyContext());
+                callers.SetResult(await store.RangeAsync(keys.ToRequest(0), CancellationToken.None).AnyContext());
             }
             catch (Exception failure)
             {

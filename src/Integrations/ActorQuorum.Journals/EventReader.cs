@@ -3,6 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals;
 
@@ -26,7 +27,7 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
     public async Task<long?> FindOffsetAsync(KeyName id, long sequenceNr)
     {
         // A record's key ends with its last sequence number, so the first key from this number on holds the event.
-        var (found, _) = await reader.RangeAsync(StoreReader.Request(keys.Records(id, sequenceNr), 1), default).AnyContext();
+        var (found, _) = await reader.RangeAsync(keys.Records(id, sequenceNr).ToRequest(1), default).AnyContext();
         if (found.Kvs is not [var stored] || EventRecord.TryDecode(stored, out _) is not { } record) return null;
 
         // A null tag selects the index of all events.
@@ -35,7 +36,7 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         // To save space, several records of one transaction can share an index key. If the record has no key of its own, search for that
         // shared key.
         var search = SharedIndexEntry.GetSearchRange(keys.AllIndex, record.Epoch, stored.CreateRevision, id, record.LastSequenceNr);
-        entry ??= (await reader.RangeAsync(StoreReader.Request(search, 1), default).AnyContext()).Response.Kvs.FirstOrDefault();
+        entry ??= (await reader.RangeAsync(search.ToRequest(1), default).AnyContext()).Response.Kvs.FirstOrDefault();
         if (entry is null) return null;
 
         // The entry has the offset of the record's last event, so subtract the number of events that follow the wanted one.

@@ -1,6 +1,7 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
@@ -41,7 +42,7 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
 
             // The current epoch has no more entries. A rare tag has few entries per epoch, so read many later epochs at once.
             var later = PersistenceKeys.WithPrefix(index) with { Start = PersistenceKeys.WithPrefix(EpochPrefix).RangeEnd };
-            var (page, _) = await reader.RangeAsync(StoreReader.Request(later, PageEntries), cancellationToken).AnyContext();
+            var (page, _) = await reader.RangeAsync(later.ToRequest(PageEntries), cancellationToken).AnyContext();
             entries = Sort(page.Kvs);
             if (page.More)
             {
@@ -61,8 +62,7 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
             }
 
             entries.RemoveAll(entry => entry.Revision > toRevision);
-            if (entries.Count > 0) return Advance(entries);
-            break;
+            return Advance(entries);
         }
 
         return [];
@@ -70,7 +70,7 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
 
     private static RangeRequest ByRevision(ByteString prefix, int limit)
     {
-        var request = StoreReader.Request(PersistenceKeys.WithPrefix(prefix), limit);
+        var request = PersistenceKeys.WithPrefix(prefix).ToRequest(limit);
         request.SortTarget = RangeRequest.Types.SortTarget.Create;
         request.SortOrder = RangeRequest.Types.SortOrder.Ascend;
         return request;
@@ -93,13 +93,14 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
 
         // The limit may have split the last transaction.
         if (page.More) entries.RemoveAll(entry => entry.Revision == page.Kvs[^1].CreateRevision);
-        return entries.Count > 0 ? Advance(entries) : entries;
+        return Advance(entries);
     }
 
     private List<IndexEntry> Advance(List<IndexEntry> entries)
     {
-        _epoch = Epoch.GetNumber(entries[^1].LastOffset);
-        _revision = entries[^1].Revision;
+        if (entries is not [.., var last]) return entries;
+        _epoch = Epoch.GetNumber(last.LastOffset);
+        _revision = last.Revision;
         return entries;
     }
 

@@ -38,7 +38,7 @@ internal sealed class JournalMetadata(QuorumStore store, PersistenceKeys keys, b
     public async Task<(RangeResponse Found, long Revision)> ReadAsync(CancellationToken cancellationToken)
     {
         var reader = SharedRead is { } shared ? new(store, waitsForQuorum) { Send = (_, token) => shared.ReadAsync(token) } : _reader;
-        var (found, revision) = await reader.RangeAsync(StoreReader.Request(GetRange(keys), 0), cancellationToken).AnyContext();
+        var (found, revision) = await reader.RangeAsync(GetRange(keys).ToRequest(0), cancellationToken).AnyContext();
         if (CheckSliceAssignment is { } check) await check(found, cancellationToken).AnyContext();
         return (found, revision);
     }

@@ -18,8 +18,6 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
     /// <summary>Overrides how range requests are sent. Null sends them directly to the store.</summary>
     public Func<RangeRequest, CancellationToken, Task<(RangeResponse Response, long Revision)>>? Send { get; init; }
 
-    public static RangeRequest Request(KeyInterval keys, int limit) => keys.ToRequest(limit);
-
     public async Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
     {
         Backoff? backoff = null;
@@ -44,7 +42,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
 
     public async Task<long> CountAsync(KeyInterval keys, CancellationToken cancellationToken)
     {
-        var request = Request(keys, 0);
+        var request = keys.ToRequest(0);
         request.CountOnly = true;
         return (await RangeAsync(request, cancellationToken).AnyContext()).Response.Count;
     }
@@ -52,7 +50,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
     /// <summary>Returns the first key of a range, or null.</summary>
     public async Task<ByteString?> FindFirstAsync(KeyInterval keys, CancellationToken cancellationToken)
     {
-        var request = Request(keys, 1);
+        var request = keys.ToRequest(1);
         request.KeysOnly = true;
         return (await RangeAsync(request, cancellationToken).AnyContext()).Response.Kvs.FirstOrDefault()?.Key;
     }
@@ -60,7 +58,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
     /// <summary>Reads the latest state of a range in pages, prefetching each page while the caller processes the previous one.</summary>
     public IAsyncEnumerable<IReadOnlyList<KeyValue>> ReadPagesAsync(
         KeyInterval keys, int firstPageKeys, CancellationToken cancellationToken) =>
-        ReadPagesAsync(Request(keys, firstPageKeys), cancellationToken);
+        ReadPagesAsync(keys.ToRequest(firstPageKeys), cancellationToken);
 
     public async IAsyncEnumerable<IReadOnlyList<KeyValue>> ReadPagesAsync(
         RangeRequest first, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -103,7 +103,7 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
     public CommandResult Query(ReadOnlyMemory<byte> query) => State.View.Query(query);
 
     public IEnumerable<KeyValue> List(KeyInterval keys) =>
-        RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, StoreReader.Request(keys, limit: 0))).Payload.Span).Kvs;
+        RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, keys.ToRequest(limit: 0))).Payload.Span).Kvs;
 
     public Task<CommandResult> ProposeAsync(StoreRequest command, CancellationToken cancellationToken) =>
         Task.FromResult(

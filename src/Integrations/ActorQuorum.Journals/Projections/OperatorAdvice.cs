@@ -72,13 +72,12 @@ internal readonly record struct OperatorAdvice(string Name, string KeyPrefix)
     /// <summary>Returns the reasons why the read model may be wrong that do not stop the projection, or null.</summary>
     public string? FindDefects(IReadOnlyCollection<ProjectionRegistration> registrations)
     {
+        var defects = registrations.Aggregate(ReadModelDefects.None, (all, registration) => all | registration.Defects);
         List<string> found = [];
         if (registrations.Any(registration => registration.HasGap)) found.Add(Gap);
-        if (registrations.Any(registration => registration.Defects.HasFlag(ReadModelDefects.ChangedQuery))) found.Add(ChangedQuery);
-        if (registrations.Any(registration => registration.Defects.HasFlag(ReadModelDefects.MissedErasedEvents)))
-            found.Add(MissedErasedEvents);
-        if (registrations.Any(registration => registration.Defects.HasFlag(ReadModelDefects.LacksDeletedEvents)))
-            found.Add(LacksDeletedEvents);
+        if (defects.HasFlag(ReadModelDefects.ChangedQuery)) found.Add(ChangedQuery);
+        if (defects.HasFlag(ReadModelDefects.MissedErasedEvents)) found.Add(MissedErasedEvents);
+        if (defects.HasFlag(ReadModelDefects.LacksDeletedEvents)) found.Add(LacksDeletedEvents);
         return found.Count == 0 ? null : $"{string.Join(' ', found)} After a --stop, the first --continue only resumes it.";
     }
 

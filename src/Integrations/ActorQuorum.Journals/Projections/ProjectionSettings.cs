@@ -54,8 +54,6 @@ internal sealed record ProjectionSettings(
     /// </summary>
     public bool ContinuesAfterRestore { get; init; }
 
-    public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(200);
-
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Called for each error of a worker, and for each new problem of the process.</summary>

@@ -4,6 +4,7 @@ using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
 
@@ -116,9 +117,7 @@ internal sealed class RetainedEvents(JournalClusterClient cluster, string name)
     public async Task<long> FindLastAsync(KeyName id, CancellationToken cancellationToken, char letter = SlotKeys.RetainedLetter)
     {
         var last = 0L;
-        var request = StoreReader.Request(GetRange(letter, after: -1, long.MaxValue), ReleaseRetainedEventsStep.MaxRecords);
-        request.KeysOnly = true;
-        await foreach (var page in cluster.Reader.ReadPagesAsync(request, cancellationToken).AnyContext())
+        await foreach (var page in ListKeysAsync(letter, long.MaxValue, cancellationToken).AnyContext())
             foreach (var entry in page.Select(stored => _keys.ParseRetainedKey(stored.Key))
                 .Where(entry => entry.Id.Span.SequenceEqual(id.Span)))
                 last = entry.LastOffset;
@@ -148,9 +147,7 @@ internal sealed class RetainedEvents(JournalClusterClient cluster, string name)
     private async Task ReleaseAsync(
         char letter, long last, Func<IndexEntry, bool> predicate, long modifiedAt, CancellationToken cancellationToken)
     {
-        var request = StoreReader.Request(GetRange(letter, after: -1, last), ReleaseRetainedEventsStep.MaxRecords);
-        request.KeysOnly = true;
-        await foreach (var page in cluster.Reader.ReadPagesAsync(request, cancellationToken).AnyContext())
+        await foreach (var page in ListKeysAsync(letter, last, cancellationToken).AnyContext())
         {
             var selected = page.Select(stored => _keys.ParseRetainedKey(stored.Key) with { Revision = stored.CreateRevision })
                 .Where(predicate);
@@ -160,5 +157,12 @@ internal sealed class RetainedEvents(JournalClusterClient cluster, string name)
                 if (await cluster.ChangeAsync(release, cancellationToken).AnyContext() != ChangeResult.Done) return;
             }
         }
+    }
+
+    private IAsyncEnumerable<IReadOnlyList<KeyValue>> ListKeysAsync(char letter, long last, CancellationToken cancellationToken)
+    {
+        var request = GetRange(letter, after: -1, last).ToRequest(ReleaseRetainedEventsStep.MaxRecords);
+        request.KeysOnly = true;
+        return cluster.Reader.ReadPagesAsync(request, cancellationToken);
     }
 }

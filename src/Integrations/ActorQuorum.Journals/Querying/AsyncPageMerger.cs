@@ -82,12 +82,8 @@ internal sealed class AsyncPageMerger<T>(CancellationToken caller, CancellationT
         }
     }
 
-    private sealed class Feed(int key, IAsyncEnumerator<T> pages)
+    private sealed record Feed(int Key, IAsyncEnumerator<T> Pages)
     {
-        public int Key => key;
-
-        public IAsyncEnumerator<T> Pages => pages;
-
         public Task<bool>? PendingMoveNext { get; set; }
     }
 }

@@ -3,6 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.ScaleOut;
 
@@ -235,7 +236,7 @@ internal sealed class IdRecordMover(JournalRouter router)
         // The ID wrote no events in this cluster, so its link to the earlier cluster stays valid.
         if (record.Earlier?.Head == record.Head) return (persistenceId, record);
 
-        var (oldest, _) = await reader.RangeAsync(StoreReader.Request(cluster.Keys.Records(id, 0), 1), cancellationToken).AnyContext();
+        var (oldest, _) = await reader.RangeAsync(cluster.Keys.Records(id, 0).ToRequest(1), cancellationToken).AnyContext();
         var beganHere = Head.DecodeEarlier(idEntry) == 0;
 
         // The ID wrote to this cluster and moved on before its record arrived here, so a delete may be recorded only in a still earlier

@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.ScaleOut;
 
@@ -187,7 +188,7 @@ internal sealed record ProjectionRegistration(JournalClusterClient Cluster, stri
         var keys = new SlotKeys(cluster.Keys, KeyName.Of(name));
 
         // The key of the counters has the registration's key as its prefix.
-        var slotAndCounters = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Slot), limit: 2);
+        var slotAndCounters = PersistenceKeys.WithPrefix(keys.Slot).ToRequest(limit: 2);
         var (found, revision) = await reader.RangeAsync(slotAndCounters, cancellationToken).AnyContext();
         var counters = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Counters) ?? new();
         var registration = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Slot) is { } stored
@@ -203,7 +204,7 @@ internal sealed record ProjectionRegistration(JournalClusterClient Cluster, stri
     public static async Task<List<string>> ListNamesAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
         // Each projection has two keys: its registration and its counters.
-        var request = StoreReader.Request(SlotKeys.GetAll(cluster.Keys), 2 * ProjectionSlot.MaxPerJournal);
+        var request = SlotKeys.GetAll(cluster.Keys).ToRequest(2 * ProjectionSlot.MaxPerJournal);
         request.KeysOnly = true;
         var (found, _) = await cluster.UnqueuedStore.RangeAsync(request, cancellationToken).AnyContext();
         return [.. found.Kvs.Select(entry => SlotKeys.FromKey(cluster.Keys, entry.Key.Span)?.Name.Text).OfType<string>()];

@@ -45,10 +45,7 @@ internal static class RestoredCopyGuard
     public static async Task<bool> IsServingAsync(JournalClusterClient cluster, CancellationToken cancellationToken)
     {
         var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
-
-        // The slice assignment records the Raft cluster ID, which a restore changes.
-        var assignment = cluster.FindAssignment(found);
-        return assignment?.RaftId == cluster.GetRaftClusterId(found)
+        return cluster.FindValidAssignment(found) is { } assignment
             && !await cluster.Replacement.IsReplacedAsync(assignment, cancellationToken).AnyContext();
     }
 
@@ -75,8 +72,7 @@ internal static class RestoredCopyGuard
 
         // Equal Raft cluster IDs mean that the map's endpoints lead to the named cluster itself.
         if (original.GetRaftClusterId(found) == cluster.GetRaftClusterId(own)) return true;
-        var isServing = original.FindAssignment(found) is { } assignment && assignment.Id == cluster.MapEntry.Id
-            && assignment.RaftId == original.GetRaftClusterId(found);
+        var isServing = original.FindValidAssignment(found)?.Id == cluster.MapEntry.Id;
         if (!isServing) return false;
         throw new QuorumException(
             QuorumError.Refused,

@@ -94,6 +94,13 @@ internal sealed class JournalClusterClient
         ? SliceAssignment.Decode(stored.Key.Span, stored.Value.Span)
         : null;
 
+    /// <summary>
+    /// Like <see cref="FindAssignment"/>, but also returns null for a restored cluster. The assignment records the Raft cluster ID, which a
+    /// restore changes.
+    /// </summary>
+    public SliceAssignment? FindValidAssignment(RangeResponse found) =>
+        FindAssignment(found) is { } assignment && assignment.RaftId == GetRaftClusterId(found) ? assignment : null;
+
     public async Task<JournalMap?> ReadMapAsync(CancellationToken cancellationToken) =>
         (await new StoreReader(UnqueuedStore).GetAsync(Keys.Map, cancellationToken).AnyContext()).Entry is { } stored
             ? JournalMap.Decode(stored.Key.Span, stored.Value.Span)

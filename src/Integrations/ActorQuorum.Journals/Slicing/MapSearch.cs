@@ -59,9 +59,7 @@ internal static class MapSearch
             var map = await cluster.ReadMapAsync(CancellationToken.None).AnyContext();
             if (map is null || acceptsAnyMap) return new(cluster, map, hasData, Failure: null);
             var found = await cluster.ReadAssignmentAsync(CancellationToken.None).AnyContext();
-
-            // The slice assignment records the Raft cluster ID, which a restore changes.
-            if (cluster.FindAssignment(found)?.RaftId != cluster.GetRaftClusterId(found)) throw ClusterErrors.Restored(cluster);
+            if (cluster.FindValidAssignment(found) is null) throw ClusterErrors.Restored(cluster);
             return new(cluster, map, hasData, Failure: null);
         }
         catch (QuorumException e)

@@ -48,8 +48,7 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalClusterClien
 
         // Read the assignment again, because it may have been read before the leaps.
         var found = await cluster.ReadAssignmentAsync(cancellationToken).AnyContext();
-        return cluster.FindAssignment(found) is { } current && current.RaftId == cluster.GetRaftClusterId(found)
-            && version - current.Version >= MinMissedVersions;
+        return version - cluster.FindValidAssignment(found)?.Version >= MinMissedVersions;
     }
 
     /// <summary>

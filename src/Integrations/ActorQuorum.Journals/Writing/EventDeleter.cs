@@ -75,9 +75,6 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys, Func
     private static List<DeletedEntry> GetEntries(KeyValue stored, EventRecord record, IEnumerable<KeyName> tags) =>
         [.. tags.Select(tag => new DeletedEntry(tag, record.Epoch, stored.CreateRevision, record.LastSequenceNr))];
 
-    private static EventRecord KeepAfter(EventRecord record, long sequenceNr) =>
-        record with { Events = [.. record.Events.Where(stored => stored.SequenceNr > sequenceNr)] };
-
     /// <summary>
     /// Sends and clears the collected deletes in small commands, because a record can have thousands of tags, and a full store accepts only
     /// small commands.
@@ -96,7 +93,8 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys, Func
         await sendAsync(null, new(keys, id, record.LastSequenceNr, to)).AnyContext();
 
         // If this fails, the index entries stay, and queries skip them.
-        var unusedTags = record.GetTags().Except(KeepAfter(record, to).GetTags()).Select(KeyName.Of);
+        var keptTags = record.Events.Where(stored => stored.SequenceNr > to).SelectMany(stored => stored.Tags);
+        var unusedTags = record.GetTags().Except(keptTags).Select(KeyName.Of);
         await FlushAsync(new(keys, id, GetEntries(entry, record, unusedTags))).AnyContext();
     }
 }

@@ -51,7 +51,7 @@ internal sealed class FakeCluster
     public IEnumerable<(int Serial, long Revision)> ListEvents(PersistenceKeys keys)
     {
         // The keys of event records start with 'e'.
-        var request = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Key('e')), limit: 0);
+        var request = PersistenceKeys.WithPrefix(keys.Key('e')).ToRequest(limit: 0);
         var records = RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, request)).Payload.Span).Kvs;
         return records.SelectMany(
             stored => EventRecord.Decode(stored).Events,

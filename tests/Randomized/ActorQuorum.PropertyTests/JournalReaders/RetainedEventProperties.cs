@@ -4,6 +4,7 @@ using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Stores;
 using ActorQuorum.Tests.Models;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
@@ -53,9 +54,9 @@ internal sealed class RetainedEventProperties(Random random)
     {
         var stored = await ProjectionRegistration.ReadAsync(Part, $"view{tag}", default);
         var (copies, _) = await Part.Store.RangeAsync(
-            StoreReader.Request(PersistenceKeys.WithPrefix(stored.Keys.RetainedPrefix), 0), default);
+            PersistenceKeys.WithPrefix(stored.Keys.RetainedPrefix).ToRequest(0), default);
         var (notices, _) = await Part.Store.RangeAsync(
-            StoreReader.Request(PersistenceKeys.WithPrefix(Part.Keys.Key(SlotKeys.NoticeLetter, stored.Keys.Name.Span)), 0), default);
+            PersistenceKeys.WithPrefix(Part.Keys.Key(SlotKeys.NoticeLetter, stored.Keys.Name.Span)).ToRequest(0), default);
         stored.Counters.KeptBytes.ShouldBe(copies.Kvs.Concat(notices.Kvs).Sum(copy => 256L + copy.Value.Length));
         var kept = await new RetainedEvents(Part, stored.Name).ReadAsync(new(Part.Store), SliceRange.All, 0, long.MaxValue, default);
         kept.RemoveAll(found => found.IsErasureNotice).ShouldBe(notices.Kvs.Count);

@@ -165,7 +165,7 @@ internal sealed class ProjectionCoordination
 
     public static async Task<ProjectionCoordination> ReadAsync(QuorumStore store, string prefix, CancellationToken stop)
     {
-        var request = StoreReader.Request(StoreRange.Between($"{prefix}offsets/", $"{prefix}source\0").Interval, limit: 0);
+        var request = StoreRange.Between($"{prefix}offsets/", $"{prefix}source\0").Interval.ToRequest(limit: 0);
         var (found, revision) = await store.RangeAsync(request, stop).AnyContext();
         var entries = found.Kvs.Select(entry => entry.ToEntry());
         return new(store, prefix, [.. entries], revision) { RaftClusterId = (long)(found.Header?.ClusterId ?? store.Gateway.ClusterId) };

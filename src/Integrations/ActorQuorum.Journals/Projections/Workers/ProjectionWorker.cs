@@ -17,7 +17,9 @@ internal sealed class ProjectionWorker(ProjectionSettings projection, string off
     /// <summary>Each page costs a read of the registration, so a worker that is behind reads several small batches at once.</summary>
     private const int MinPageEvents = 256;
 
-    private readonly Backoff _backoff = new(projection.MinBackoff, projection.MaxBackoff);
+    private static readonly TimeSpan s_minBackoff = TimeSpan.FromMilliseconds(200);
+
+    private readonly Backoff _backoff = new(s_minBackoff, projection.MaxBackoff);
     private readonly LostOffsets _lostOffsets = new(projection.Journal);
 
     /// <summary>The offsets of the events that an operator has chosen to skip, by cluster name.</summary>
