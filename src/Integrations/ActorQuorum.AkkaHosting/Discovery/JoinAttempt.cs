@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Akka.Cluster;
 
@@ -31,15 +32,15 @@ internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinDelay jo
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
         var requests = 0;
-        var askedAt = 0L;
+        var sinceRequest = new Stopwatch();
         while (!HasJoined)
         {
             var (_, contacts) = await keys.ReadAsync(cancellationToken).ConfigureAwait(false);
             if (contacts.Length == 0 || HasJoined) return;
-            if (requests == 0 || TimeProvider.System.GetElapsedTime(askedAt) > s_timePerContact)
+            if (requests == 0 || sinceRequest.Elapsed > s_timePerContact)
             {
                 Contact = contacts[requests++ % contacts.Length];
-                askedAt = TimeProvider.System.GetTimestamp();
+                sinceRequest.Restart();
                 cluster.Join(Contact.Address);
             }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
@@ -13,12 +14,12 @@ internal sealed class JoinDelay(Cluster cluster)
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_logInterval = TimeSpan.FromSeconds(10);
 
-    private readonly long _startedAt = TimeProvider.System.GetTimestamp();
+    private readonly Stopwatch _sinceStart = Stopwatch.StartNew();
     private TimeSpan _nextLog = s_logInterval;
 
     public Task PauseAsync(string reason, CancellationToken cancellationToken)
     {
-        var waited = TimeProvider.System.GetElapsedTime(_startedAt);
+        var waited = _sinceStart.Elapsed;
         if (waited > cluster.Settings.ShutdownAfterUnsuccessfulJoinSeedNodes)
         {
             cluster.System.Log.Error("Shutting down after {0:F0} s without joining the Akka.Cluster: {1}", waited.TotalSeconds, reason);

@@ -1,5 +1,4 @@
 using System.Globalization;
-using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Akka.Actor;
@@ -43,17 +42,11 @@ internal sealed class MemberKeys(QuorumStore store, Address self)
     /// <summary>Adds this process's key only if there is no other key. Success grants the right to bootstrap a cluster.</summary>
     public Task<bool> TryAddFirstAsync(long lease, CancellationToken cancellationToken)
     {
-        var transaction = new StoreTransaction().Put(GetKey(lease), $"{Joining} {self}", lease);
-
         // In etcd, a create revision of 0 over a range means that the range has no keys.
-        transaction.Request.Compare.Add(new Compare
-        {
-            Key = ByteString.CopyFromUtf8(Prefix),
-            RangeEnd = ByteString.CopyFrom(All.Interval.RangeEnd.Span),
-            Target = Compare.Types.CompareTarget.Create,
-            CreateRevision = 0,
-        });
-        return TryCommitAsync(transaction, cancellationToken);
+        var isEmpty = StoreCondition.CreatedAt(ByteString.CopyFromUtf8(Prefix), 0);
+        isEmpty.RangeEnd = ByteString.CopyFrom(All.Interval.RangeEnd.Span);
+        var transaction = new StoreTransaction { Request = { Compare = { isEmpty } } };
+        return TryCommitAsync(transaction.Put(GetKey(lease), $"{Joining} {self}", lease), cancellationToken);
     }
 
     /// <summary>Changes this process's key from "joining" to "member", so that others can join through it.</summary>

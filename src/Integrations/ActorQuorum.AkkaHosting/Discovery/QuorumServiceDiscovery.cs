@@ -1,10 +1,14 @@
+using System.Globalization;
 using System.Net;
 using ActorQuorum.AkkaHosting.Discovery;
+using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
+using Akka;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Discovery;
+using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting;
 
@@ -22,11 +26,7 @@ internal sealed class QuorumServiceDiscovery : ServiceDiscovery
     {
         _store = QuorumSetup.GetStore(system);
         if (section.GetBoolean("read-only")) return;
-        new ServiceRegistration(
-            system,
-            section.GetString("service-name") is { Length: > 0 } service ? service : system.Name,
-            ServiceEndpoint.FromSettings(section, system.Provider.DefaultAddress, SectionDescription),
-            TimeToLiveSetting.Read(section, SectionDescription, new QuorumDiscoveryOptions().TimeToLive)).Start();
+        Register(system, section);
     }
 
     /// <summary>Returns the endpoints of a service, oldest first. The lookup's protocol is ignored.</summary>
@@ -40,6 +40,30 @@ internal sealed class QuorumServiceDiscovery : ServiceDiscovery
 
         // A process that restarted has two entries until the first one expires.
         return new(lookup.ServiceName, targets.Distinct());
+    }
+
+    /// <summary>Keeps this process's endpoint in the store as a leased key until the actor system shuts down.</summary>
+    private void Register(ExtendedActorSystem system, Config section)
+    {
+        var prefix = ServiceEndpoint.GetPrefix(section.GetString("service-name") is { Length: > 0 } service ? service : system.Name);
+        var endpoint = ServiceEndpoint.FromSettings(section, system.Provider.DefaultAddress, SectionDescription);
+        var timeToLive = TimeToLiveSetting.Read(section, SectionDescription, new QuorumDiscoveryOptions().TimeToLive);
+        var key = string.Create(CultureInfo.InvariantCulture, $"{prefix}{QuorumLeases.NewLeaseId():x}");
+        var registration = new LeasedKey(_store, key, endpoint.ToBytes(), timeToLive, QuorumSetup.GetLockOptions(system).Time)
+        {
+            Failed = error =>
+                system.Log.Warning("Cannot register this process under {0} in ActorQuorum, retrying: {1}", prefix, error.Message),
+        };
+
+        var stopping = new CancellationTokenSource();
+        var run = Task.Run(() => registration.KeepAsync(stopping.Token));
+        system.WhenTerminated.ContinueWith(_ => stopping.Cancel(), TaskScheduler.Default);
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "quorum-discovery", async () =>
+        {
+            await stopping.CancelAsync().ConfigureAwait(false);
+            await run.ConfigureAwait(false);
+            return Done.Instance;
+        });
     }
 
     private async Task<StorePage> ReadAsync(string service, TimeSpan timeout)

@@ -74,14 +74,7 @@ internal sealed class SingletonProxy(QuorumNode node, string name) : UntypedActo
 
     private async Task WatchRoleAsync(IActorRef self)
     {
-        try
-        {
-            await foreach (var role in node.RoleChanges(_stopping.Token).ConfigureAwait(false)) self.Tell(new LeaderChanged(role));
-        }
-        catch (OperationCanceledException)
-        {
-            // The proxy has stopped.
-        }
+        await foreach (var role in node.RoleChanges(_stopping.Token).ConfigureAwait(false)) self.Tell(new LeaderChanged(role));
     }
 
     private async Task WatchLocationAsync(IActorRef self)
@@ -90,15 +83,8 @@ internal sealed class SingletonProxy(QuorumNode node, string name) : UntypedActo
         {
             Consistency = Consistency.Serializable, RetriesRejections = true,
         };
-        try
-        {
-            await foreach (var (_, changes) in stream.ReadAsync(_stopping.Token).ConfigureAwait(false))
-                self.Tell(new LocationChanged(SingletonLocation.From(changes is [var change] ? change.Entry : null)));
-        }
-        catch (OperationCanceledException)
-        {
-            // The proxy has stopped.
-        }
+        await foreach (var (_, changes) in stream.ReadAsync(_stopping.Token).ConfigureAwait(false))
+            self.Tell(new LocationChanged(SingletonLocation.From(changes is [var change] ? change.Entry : null)));
     }
 
     private sealed record LocationChanged(SingletonLocation? Location) : INoSerializationVerificationNeeded;

@@ -34,13 +34,31 @@ internal static class CopyErrors
     }
 
     /// <summary>
+    /// Returns the error for a failed read from <paramref name="first"/> up to <paramref name="to"/>. It names the unreadable item if
+    /// shorter reads can identify that item.
+    /// </summary>
+    public static async Task<Exception> DiagnoseAsync(Exception cause, string plugin, JournalItem first, long to, Func<long, Task> read)
+    {
+        if (await FindFailingAsync(first.SequenceNr, to, read).ConfigureAwait(false) is not { } number)
+            return new IOException($"Cannot read '{first.PersistenceId}' from {plugin}: {cause.Message}", cause);
+        var item = first with { SequenceNr = number };
+        return new InvalidDataException($"Cannot read {item} from {plugin}. Repair it, or add it to Skip. {cause.Message}", cause);
+    }
+
+    public static QuorumException TooLarge(QuorumException cause, string plugin, JournalItem item) => new(
+        QuorumError.TooLarge,
+        $"Cannot write {item}. {cause.Message.Split(". ")[0].TrimEnd('.')}. "
+        + $"Raise {plugin}.max-write-size, up to the nodes' limits.request-size, or add it to Skip.",
+        cause);
+
+    /// <summary>
     /// Uses binary search to find the lowest sequence number at which a read fails. Returns null if even an empty read fails, or if the
     /// failure cannot be reproduced.
     /// </summary>
     /// <param name="from">The lowest sequence number to consider.</param>
     /// <param name="to">The upper bound of a read that has failed.</param>
     /// <param name="read">Reads from <paramref name="from"/> up to the given sequence number.</param>
-    public static async Task<long?> FindFailingAsync(long from, long to, Func<long, Task> read)
+    private static async Task<long?> FindFailingAsync(long from, long to, Func<long, Task> read)
     {
         if (to < from || await FailsAsync(from - 1).ConfigureAwait(false)) return null;
         while (from < to)
@@ -60,14 +78,4 @@ internal static class CopyErrors
             return reading.Exception is not null;
         }
     }
-
-    public static Exception Unreadable(Exception cause, string plugin, JournalItem? item, string persistenceId) => item is null
-        ? new IOException($"Cannot read '{persistenceId}' from {plugin}: {cause.Message}", cause)
-        : new InvalidDataException($"Cannot read {item} from {plugin}. Repair it, or add it to Skip. {cause.Message}", cause);
-
-    public static QuorumException TooLarge(QuorumException cause, string plugin, JournalItem item) => new(
-        QuorumError.TooLarge,
-        $"Cannot write {item}. {cause.Message.Split(". ")[0].TrimEnd('.')}. "
-        + $"Raise {plugin}.max-write-size, up to the nodes' limits.request-size, or add it to Skip.",
-        cause);
 }

@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.AkkaHosting.Persistence.Journal;
 using ActorQuorum.Commands;
-using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Writing;
 using Akka.Actor;
@@ -43,8 +42,8 @@ internal sealed class CopySide
     private readonly string? _readJournal;
     private readonly CancellationToken _cancellation;
 
-    /// <summary>The direct writer with its size limit and key prefix length, or null unless the journal is ActorQuorum's.</summary>
-    private readonly (MultiClusterWriter Writer, int MaxBytes, int PrefixBytes)? _quorum;
+    /// <summary>The direct writer, or null unless the journal is ActorQuorum's.</summary>
+    private readonly JournalWriter? _quorum;
 
     public CopySide(CopySystems systems, PersistencePlugins plugins, CancellationToken cancellation)
     {
@@ -57,11 +56,7 @@ internal sealed class CopySide
         var config = system.Settings.Config.GetConfig(plugins.Journal);
         _readJournal = plugins.ReadJournal;
         if (Type.GetType(config.GetString("class")) == typeof(QuorumJournal))
-        {
-            var own = new PluginSettings(config, PluginSettings.JournalSection);
-            var router = PluginConnections.Of(system).GetRouter(own.KeyPrefix);
-            _quorum = (new(router, own.Sharing), own.GetSize("max-write-size"), own.KeyPrefix.Length);
-        }
+            _quorum = JournalWriter.Open(system, new(config, PluginSettings.JournalSection));
 
         if (plugins.SnapshotStore is not { } store) return;
         _snapshots = Akka.Persistence.Persistence.Instance.Apply(systems.Snapshots).SnapshotStoreFor(store);
@@ -173,8 +168,7 @@ internal sealed class CopySide
         }
         catch (Exception e) when (CopyErrors.MayBeCausedByOneItem(e))
         {
-            var number = await CopyErrors.FindFailingAsync(from, to, ProbeLoadAsync).ConfigureAwait(false);
-            throw CopyErrors.Unreadable(e, Name, number is { } found ? new JournalItem(id, found, IsSnapshot: true) : null, id);
+            throw await CopyErrors.DiagnoseAsync(e, Name, new(id, from, IsSnapshot: true), to, ProbeLoadAsync).ConfigureAwait(false);
         }
 
         // Precede each probe with a load that succeeds, because several failures in a row would open the plugin's circuit breaker.
@@ -239,7 +233,7 @@ internal sealed class CopySide
             queued[item.PersistenceId] = item.SequenceNr;
         }
 
-        await CopyErrors.AddContextAsync(_quorum!.Value.Writer.WriteInOrderAsync(records), $"write to {Name}").ConfigureAwait(false);
+        await CopyErrors.AddContextAsync(_quorum!.Records.WriteInOrderAsync(records), $"write to {Name}").ConfigureAwait(false);
         if (records.Find(record => record.Task.Exception is not null) is { } failed)
             await CopyErrors.AddContextAsync(failed.Task, $"write {items[failed]} to {Name}").ConfigureAwait(false);
     }
@@ -248,7 +242,7 @@ internal sealed class CopySide
     {
         try
         {
-            return SerializedWrite.Create(_system, new(next.ToWrite()), _quorum!.Value.MaxBytes, _quorum.Value.PrefixBytes);
+            return _quorum!.Serialize(new(next.ToWrite()));
         }
         catch (QuorumException e) when (e.Error == QuorumError.TooLarge)
         {
@@ -264,8 +258,7 @@ internal sealed class CopySide
         }
         catch (Exception e) when (CopyErrors.MayBeCausedByOneItem(e))
         {
-            var number = await CopyErrors.FindFailingAsync(from, to, last => ReplayAsync(id, from, last)).ConfigureAwait(false);
-            throw CopyErrors.Unreadable(e, Name, number is { } found ? new JournalItem(id, found) : null, id);
+            throw await CopyErrors.DiagnoseAsync(e, Name, new(id, from), to, last => ReplayAsync(id, from, last)).ConfigureAwait(false);
         }
     }
 

@@ -15,13 +15,23 @@ namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 /// are stored together), and stores the records of each persistence ID in order. An atomic write is never split, and small writes share a
 /// record.
 /// </summary>
-internal sealed class JournalWriter(
-    ExtendedActorSystem system, JournalRouter router, MultiClusterWriter writer, int maxWriteBytes, int keyPrefixBytes)
+internal sealed class JournalWriter(ExtendedActorSystem system, JournalRouter router, PluginSettings settings)
 {
-    private readonly int _maxCombinedRecordBytes = Math.Min(maxWriteBytes, WriteBatcher.MaxBatchBytes);
+    private readonly int _maxWriteBytes = settings.GetSize("max-write-size");
     private readonly PersistenceIdQueue _queue = new();
 
+    public JournalRouter Router => router;
+
+    public MultiClusterWriter Records { get; } = new(router, settings.Sharing);
+
+    public TimeSpan CallTimeout { get; } = settings.CallTimeout;
+
     public SequenceGaps Gaps { get; } = new();
+
+    public static JournalWriter Open(ExtendedActorSystem system, PluginSettings settings) =>
+        new(system, PluginConnections.Of(system).GetRouter(settings.KeyPrefix), settings);
+
+    public SerializedWrite Serialize(AtomicWrite write) => SerializedWrite.Create(system, write, _maxWriteBytes, router.Keys.Prefix.Length);
 
     /// <inheritdoc cref="PersistenceIdQueue.WaitAsync"/>
     public Task WaitAsync(string persistenceId) => _queue.WaitAsync(persistenceId);
@@ -51,7 +61,7 @@ internal sealed class JournalWriter(
         {
             try
             {
-                var write = SerializedWrite.Create(system, writes[i], maxWriteBytes, keyPrefixBytes);
+                var write = Serialize(writes[i]);
                 if (records.Count == 0 || !Fits(records[^1], write)) records.Add(new(id, highest, cancellationToken));
                 records[^1].Add(write.Events, write.SizeBytes);
                 highest = writes[i].HighestSequenceNr;
@@ -76,7 +86,7 @@ internal sealed class JournalWriter(
     /// the transaction.
     /// </summary>
     private bool Fits(RecordWrite record, SerializedWrite write) =>
-        record.SizeBytes + write.SizeBytes <= _maxCombinedRecordBytes
+        record.SizeBytes + write.SizeBytes <= Math.Min(_maxWriteBytes, WriteBatcher.MaxBatchBytes)
             && record.TagCount + (write.Tags?.Count ?? 0) <= Txn.MaxFlatOperations / 2;
 
     private async Task<IImmutableList<Exception?>?> StoreAsync(
@@ -88,13 +98,13 @@ internal sealed class JournalWriter(
             {
                 try
                 {
-                    await (actor?.WriteAsync(writer, record) ?? writer.WriteAsync(record)).ConfigureAwait(false);
+                    await (actor?.WriteAsync(Records, record) ?? Records.WriteAsync(record)).ConfigureAwait(false);
                 }
                 catch (QuorumException) when (isImport && record == records[0] && record.ConflictingHead == 0)
                 {
                     // The first record was rejected because it does not follow the ID's highest stored sequence number (ConflictingHead),
                     // which is 0 for a new ID. An import may start at any number, so write the record again as the ID's first.
-                    await writer.WriteAsync(record.AsFirst()).ConfigureAwait(false);
+                    await Records.WriteAsync(record.AsFirst()).ConfigureAwait(false);
                 }
             }
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.AkkaHosting.Persistence.Snapshots;
 using ActorQuorum.Journals.PersistenceIds;
-using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using Akka.Actor;
 using Akka.Configuration;
@@ -31,7 +30,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
 
     /// <summary>Created on first use, so that the persistent actors receive a configuration error instead of a timeout.</summary>
-    private readonly Lazy<Parts> _parts;
+    private readonly Lazy<JournalWriter> _writer;
 
     private readonly PluginSettings _settings;
     private readonly RetentionMonitor _retention = new(Context.GetLogger());
@@ -54,7 +53,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     public QuorumJournal(Config config)
     {
         _settings = new(config, PluginSettings.JournalSection);
-        _parts = new(CreateParts, LazyThreadSafetyMode.PublicationOnly);
+        _writer = new(() => JournalWriter.Open(_system, _settings), LazyThreadSafetyMode.PublicationOnly);
     }
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
@@ -66,12 +65,12 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         try
         {
             // A restarted actor must see the writes that its predecessor left in progress.
-            await _parts.Value.Writer.WaitAsync(persistenceId).ConfigureAwait(false);
+            await _writer.Value.WaitAsync(persistenceId).ConfigureAwait(false);
             var highest = (await BeginRecoveryAsync(persistenceId, cancellationToken).ConfigureAwait(false)).HighestSequenceNr;
 
             // In a recovery, Akka passes the snapshot's sequence number. If the snapshot is ahead of the journal, allow the actor to
             // continue after it.
-            if (fromSequenceNr > highest) _parts.Value.Writer.Gaps.Add(persistenceId, writerGuid: null, fromSequenceNr + 1, highest);
+            if (fromSequenceNr > highest) _writer.Value.Gaps.Add(persistenceId, writerGuid: null, fromSequenceNr + 1, highest);
             return highest;
         }
         catch (QuorumException e)
@@ -124,7 +123,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
         // The base class handles everything except the writes of a journal that is sharded over several clusters. Only such a journal has a
         // Map, which assigns persistence IDs to clusters.
-        if (message is not WriteMessages write || !_parts.IsValueCreated || _parts.Value.Router.Topology?.Map is null)
+        if (message is not WriteMessages write || !_writer.IsValueCreated || _writer.Value.Router.Topology?.Map is null)
             return _replies?.TryHandle(message) == true || base.AroundReceive(receive, message);
         if (_replies is null)
         {
@@ -138,7 +137,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     protected override Task<IImmutableList<Exception?>?> WriteMessagesAsync(
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
-        _parts.Value.Writer.WriteAsync(messages, _requester, _isImport, cancellationToken);
+        _writer.Value.WriteAsync(messages, _requester, _isImport, cancellationToken);
 
     protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
     {
@@ -146,7 +145,8 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         // (long.MaxValue), or up to a number that the actor has legitimately skipped (see SequenceGaps).
         var mayBeAhead = _isImport || toSequenceNr == long.MaxValue;
         var requester = _requester;
-        var (router, writer, _) = _parts.Value;
+        var writer = _writer.Value;
+        var router = writer.Router;
         var actor = Incarnations.Find(requester, persistenceId) is { } known && known.Journal == router ? known : null;
         var connections = PluginConnections.Of(_system);
         var written = writer.WaitAsync(persistenceId);
@@ -211,7 +211,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
             await PluginConnections.Of(_system).Deletes.WaitAsync(persistenceId).ConfigureAwait(false);
         }
 
-        return replay.Recovery = await IdRecovery.BeginAsync(_parts.Value.Router, replay.Actor, cancellationToken).ConfigureAwait(false);
+        return replay.Recovery = await IdRecovery.BeginAsync(_writer.Value.Router, replay.Actor, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -230,7 +230,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
             return [.. write.Messages.OfType<AtomicWrite>().Select(_ => e)];
         }
 
-        var limit = _parts.Value.CallTimeout;
+        var limit = _writer.Value.CallTimeout;
         using var timeout = new CancellationTokenSource(limit, Scheduler.Time);
         try
         {
@@ -242,18 +242,8 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         }
     }
 
-    private Parts CreateParts()
-    {
-        var router = PluginConnections.Of(_system).GetRouter(_settings.KeyPrefix);
-        var writer = new JournalWriter(
-            _system, router, new(router, _settings.Sharing), _settings.GetSize("max-write-size"), _settings.KeyPrefix.Length);
-        return new(router, writer, _settings.CallTimeout);
-    }
-
     private sealed record Replay(Incarnation Actor)
     {
         public IdRecovery? Recovery { get; set; }
     }
-
-    private sealed record Parts(JournalRouter Router, JournalWriter Writer, TimeSpan CallTimeout);
 }

@@ -34,7 +34,6 @@ public sealed class QuorumReadJournal
     private readonly ExtendedActorSystem _system;
     private readonly EventAdapters _adapters;
     private MultiClusterQueries _current;
-    private MultiClusterQueries _live;
     private Func<UnreadableEventException, bool>? _skips;
 
     internal QuorumReadJournal(ExtendedActorSystem system, Config config)
@@ -47,10 +46,11 @@ public sealed class QuorumReadJournal
         _system = system;
         _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal);
         _current = new(router, IsLive: false) { Repairs = RepairCheck.WhileRunning };
-        _live = _current with { IsLive = true };
     }
 
-    internal JournalRouter Router => _live.Router;
+    internal JournalRouter Router => _current.Router;
+
+    private MultiClusterQueries Live => _current with { IsLive = true };
 
     /// <summary>
     /// Waits until a projection has handled everything that a persistence ID has stored so far, so that you can read your own write from
@@ -92,13 +92,12 @@ public sealed class QuorumReadJournal
         ArgumentNullException.ThrowIfNull(slices);
         var copy = (QuorumReadJournal)MemberwiseClone();
         copy._current = _current with { Slices = slices };
-        copy._live = _live with { Slices = slices };
         return copy;
     }
 
     /// <summary>Returns each persistence ID that has ever stored an event, and then each new one.</summary>
     /// <returns>The stream.</returns>
-    public Source<string, NotUsed> PersistenceIds() => ToSource(() => _live.PersistenceIdsAsync());
+    public Source<string, NotUsed> PersistenceIds() => ToSource(() => Live.PersistenceIdsAsync());
 
     /// <summary>Returns each persistence ID that has ever stored an event.</summary>
     /// <returns>The stream.</returns>
@@ -110,7 +109,7 @@ public sealed class QuorumReadJournal
     /// <param name="toSequenceNr">The highest sequence number to return.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
-        ByPersistenceId(_live, persistenceId, fromSequenceNr, toSequenceNr);
+        ByPersistenceId(Live, persistenceId, fromSequenceNr, toSequenceNr);
 
     /// <summary>Returns the stored events of a persistence ID, with their sequence numbers as offsets.</summary>
     /// <param name="persistenceId">The persistence id.</param>
@@ -125,7 +124,7 @@ public sealed class QuorumReadJournal
     /// <param name="offset">The offset of the last handled event, <c>NoOffset</c>, <c>FromEnd</c>, or a <c>TimeBasedUuid</c>.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset) =>
-        ByTag(_live, tag ?? throw new ArgumentNullException(nameof(tag)), offset);
+        ByTag(Live, tag ?? throw new ArgumentNullException(nameof(tag)), offset);
 
     /// <summary>Returns the stored events that have a tag.</summary>
     /// <param name="tag">The tag.</param>
@@ -137,7 +136,7 @@ public sealed class QuorumReadJournal
     /// <summary>Returns all stored and new events.</summary>
     /// <param name="offset">The offset of the last handled event, <c>NoOffset</c>, <c>FromEnd</c>, or a <c>TimeBasedUuid</c>.</param>
     /// <returns>The stream.</returns>
-    public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset) => ByTag(_live, null, offset);
+    public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset) => ByTag(Live, null, offset);
 
     /// <summary>Returns all stored events.</summary>
     /// <param name="offset">The offset of the last handled event, <c>NoOffset</c>, <c>FromEnd</c>, or a <c>TimeBasedUuid</c>.</param>
