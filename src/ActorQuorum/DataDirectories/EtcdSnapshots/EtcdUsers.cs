@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Text.Unicode;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd.Auth;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Auth;
@@ -80,7 +79,7 @@ internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
             .. role.KeyPermission
                 .Select(stored => new KeyPermission((KeyAccess)stored.PermType, new(stored.Key.Memory, stored.RangeEnd.Memory)))
                 .Where(permission => Enum.IsDefined(permission.Access) && AuthState.IsValidInterval(permission.Interval))
-                .OrderBy(permission => permission.Interval, Comparer<KeyInterval>.Create(KeyPermission.CompareIntervals)),
+                .OrderBy(permission => permission.Interval),
         ];
         EmptyPermissionCount += role.KeyPermission.Count - permissions.Length;
         _auth.Roles.Add(new StoredRole

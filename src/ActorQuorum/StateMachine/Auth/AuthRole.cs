@@ -13,7 +13,7 @@ internal sealed record AuthRole(string Name)
     public const string Root = "root";
 
     private static readonly Comparer<KeyPermission> s_order =
-        Comparer<KeyPermission>.Create(static (left, right) => KeyPermission.CompareIntervals(left.Interval, right.Interval));
+        Comparer<KeyPermission>.Create(static (left, right) => left.Interval.CompareTo(right.Interval));
 
     /// <summary>Restores a role from its sorted permissions.</summary>
     public AuthRole(string name, ImmutableList<KeyPermission> permissions)

@@ -17,9 +17,4 @@ internal enum KeyAccess
 internal readonly record struct KeyPermission(KeyAccess Access, KeyInterval Interval)
 {
     public bool Allows(KeyAccess access) => Access == access || Access == KeyAccess.ReadWrite;
-
-    public static int CompareIntervals(KeyInterval left, KeyInterval right) =>
-        left.Start.Span.SequenceCompareTo(right.Start.Span) is not 0 and var order
-            ? order
-            : left.RangeEnd.Span.SequenceCompareTo(right.RangeEnd.Span);
 }

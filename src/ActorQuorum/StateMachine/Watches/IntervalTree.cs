@@ -38,14 +38,14 @@ internal sealed class IntervalTree<T>
     private static Node Add(Node? node, Node added)
     {
         if (node is null) return Update(added);
-        if (Compare(added.Keys, node.Keys) < 0) node.Left = Add(node.Left, added);
+        if (added.Keys.CompareTo(node.Keys) < 0) node.Left = Add(node.Left, added);
         else node.Right = Add(node.Right, added);
         return Balance(node);
     }
 
     private static Node? Remove(Node node, KeyInterval keys)
     {
-        var order = Compare(keys, node.Keys);
+        var order = keys.CompareTo(node.Keys);
         if (order != 0)
         {
             if (order < 0) node.Left = Remove(node.Left!, keys);
@@ -59,12 +59,6 @@ internal sealed class IntervalTree<T>
         successor.Right = Remove(node.Right, successor.Keys);
         successor.Left = node.Left;
         return Balance(successor);
-    }
-
-    private static int Compare(KeyInterval left, KeyInterval right)
-    {
-        var order = left.Start.Span.SequenceCompareTo(right.Start.Span);
-        return order != 0 ? order : left.RangeEnd.Span.SequenceCompareTo(right.RangeEnd.Span);
     }
 
     private static Node Balance(Node node)

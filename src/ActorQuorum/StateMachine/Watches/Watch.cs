@@ -63,7 +63,7 @@ internal sealed class Watch : IDisposable
     public ByteString? WaiterPrefix
     {
         get;
-        init => field = value is { IsEmpty: false } && IsQueueOf(LockWaiter.GetName(value)) ? value : null;
+        init => field = value is { IsEmpty: false } && Options.Keys == LockQueueScanner.GetKeys(LockWaiter.GetName(value)) ? value : null;
     }
 
     /// <summary>The next revision to read. All changes before it were read.</summary>
@@ -232,6 +232,4 @@ internal sealed class Watch : IDisposable
             return WatchState.Behind;
         }
     }
-
-    private bool IsQueueOf(ByteString lockName) => IntervalEquality.Instance.Equals(Options.Keys, LockQueueScanner.GetKeys(lockName));
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Watches;
@@ -19,7 +18,7 @@ internal sealed class WatchGroup(KeyInterval keys)
 /// </summary>
 internal sealed class WatchGroups
 {
-    private readonly Dictionary<KeyInterval, WatchGroup> _groups = new(IntervalEquality.Instance);
+    private readonly Dictionary<KeyInterval, WatchGroup> _groups = [];
     private readonly IntervalTree<WatchGroup> _ranges = new();
 
     public IEnumerable<WatchGroup> All => _groups.Values;
@@ -56,22 +55,5 @@ internal sealed class WatchGroups
         if (_groups.TryGetValue(new(key, default), out var exact)) found.Add(exact);
         _ranges.Find(key, found);
         found.RemoveAll(static group => group.WaitingCount == 0);
-    }
-}
-
-/// <summary>Compares the bytes of intervals.</summary>
-internal sealed class IntervalEquality : IEqualityComparer<KeyInterval>
-{
-    public static readonly IntervalEquality Instance = new();
-
-    public bool Equals(KeyInterval x, KeyInterval y) =>
-        x.Start.Span.SequenceEqual(y.Start.Span) && x.RangeEnd.Span.SequenceEqual(y.RangeEnd.Span);
-
-    public int GetHashCode([DisallowNull] KeyInterval keys)
-    {
-        var hash = default(HashCode);
-        hash.AddBytes(keys.Start.Span);
-        hash.AddBytes(keys.RangeEnd.Span);
-        return hash.ToHashCode();
     }
 }

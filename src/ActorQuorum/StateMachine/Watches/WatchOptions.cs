@@ -30,11 +30,4 @@ internal sealed record WatchOptions(KeyInterval Keys)
         if (!change.IsLive) return !SkipsDeletes;
         return !SkipsPuts && !(SkipsCreates && change.CreateRevision == change.ModRevision);
     }
-
-    public bool Equals(WatchOptions? other) =>
-        other is not null && IntervalEquality.Instance.Equals(Keys, other.Keys)
-        && (SkipsPuts, SkipsCreates, SkipsDeletes) == (other.SkipsPuts, other.SkipsCreates, other.SkipsDeletes)
-        && SkipsPrevious == other.SkipsPrevious;
-
-    public override int GetHashCode() => IntervalEquality.Instance.GetHashCode(Keys);
 }

@@ -3,7 +3,7 @@ namespace ActorQuorum.Commands;
 /// <summary>The keys of a request, as etcd defines them with <c>key</c> and <c>range_end</c>. Keys are compared byte by byte.</summary>
 /// <param name="Start">The first key.</param>
 /// <param name="RangeEnd">The exclusive end. An empty value selects a single key, and a zero byte means no upper bound.</param>
-internal record struct KeyInterval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> RangeEnd)
+internal record struct KeyInterval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> RangeEnd) : IComparable<KeyInterval>
 {
     public readonly bool IsSingle => RangeEnd.IsEmpty;
 
@@ -31,4 +31,22 @@ internal record struct KeyInterval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<by
     /// Whether <paramref name="key"/> lies past the end of the interval. Do not call this method if <see cref="IsSingle"/> is true.
     /// </summary>
     public readonly bool IsBeyond(ReadOnlySpan<byte> key) => !IsOpen && key.SequenceCompareTo(RangeEnd.Span) >= 0;
+
+    /// <summary>Orders intervals by the bytes of their start, and then by those of their end.</summary>
+    public readonly int CompareTo(KeyInterval other)
+    {
+        var order = Start.Span.SequenceCompareTo(other.Start.Span);
+        return order != 0 ? order : RangeEnd.Span.SequenceCompareTo(other.RangeEnd.Span);
+    }
+
+    /// <summary>Compares the bytes, whereas the generated method would compare where they are stored.</summary>
+    public readonly bool Equals(KeyInterval other) => CompareTo(other) == 0;
+
+    public override readonly int GetHashCode()
+    {
+        var hash = default(HashCode);
+        hash.AddBytes(Start.Span);
+        hash.AddBytes(RangeEnd.Span);
+        return hash.ToHashCode();
+    }
 }

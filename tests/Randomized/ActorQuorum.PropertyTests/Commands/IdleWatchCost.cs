@@ -56,7 +56,7 @@ internal sealed class IdleWatchCost(Random random)
         }
 
         var ranges = Enumerable.Range(0, 400).Select(number => StoreRange.Between($"a{number / 20}", $"b{number % 20}").Interval);
-        ranges.DistinctBy(IntervalEquality.Instance.GetHashCode).Count().ShouldBeGreaterThan(200, "a lookup must not visit all watches");
+        ranges.DistinctBy(range => range.GetHashCode()).Count().ShouldBeGreaterThan(200, "a lookup must not visit all watches");
     }
 
     private void CatchUp(bool hasFiles)

@@ -15,18 +15,16 @@ internal sealed class EmptyRangeCache
 
     private readonly Entry?[] _entries = new Entry?[Slots];
 
-    public bool Contains(in KeyInterval keys) =>
-        IsShort(keys) && GetSlot(keys) is { } entry
-        && keys.Start.Span.SequenceEqual(entry.Start) && keys.RangeEnd.Span.SequenceEqual(entry.End);
+    public bool Contains(in KeyInterval keys) => IsShort(keys) && GetSlot(keys)?.Keys == keys;
 
     public void Add(in KeyInterval keys)
     {
-        if (IsShort(keys)) Volatile.Write(ref GetSlot(keys), new(keys.Start.ToArray(), keys.RangeEnd.ToArray()));
+        if (IsShort(keys)) Volatile.Write(ref GetSlot(keys), new(new KeyInterval(keys.Start.ToArray(), keys.RangeEnd.ToArray())));
     }
 
     private static bool IsShort(in KeyInterval keys) => keys.Start.Length <= MaxKeyBytes && keys.RangeEnd.Length <= MaxKeyBytes;
 
     private ref Entry? GetSlot(in KeyInterval keys) => ref _entries[Crc32C.Append(0, keys.Start.Span) % Slots];
 
-    private sealed record Entry(byte[] Start, byte[] End);
+    private sealed record Entry(KeyInterval Keys);
 }

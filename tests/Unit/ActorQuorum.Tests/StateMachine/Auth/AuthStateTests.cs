@@ -193,8 +193,8 @@ public sealed class AuthStateTests
             var change = AuthFixture.Parse($"role {(isGrant ? "grant" : "revoke")} r {key}");
             change.Permission = AuthState.Store(permission);
             state = state.Apply(change, out _);
-            expected = expected.RemoveAll(old => KeyPermission.CompareIntervals(old.Interval, permission.Interval) == 0);
-            if (isGrant) expected = expected.Add(permission).Sort((a, b) => KeyPermission.CompareIntervals(a.Interval, b.Interval));
+            expected = expected.RemoveAll(old => old.Interval == permission.Interval);
+            if (isGrant) expected = expected.Add(permission).Sort((a, b) => a.Interval.CompareTo(b.Interval));
 
             state.Roles["r"].Permissions.Select(AuthState.Store).ShouldBe(expected.Select(AuthState.Store));
             state.SizeBytes.ShouldBe(AuthState.From(StoredAuth.Parser.ParseFrom(state.Encode())).SizeBytes);
