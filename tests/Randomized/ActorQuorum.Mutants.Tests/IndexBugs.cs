@@ -12,7 +12,7 @@ public sealed class IndexBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("index file not flushed before its snapshot", ["PowerLoss"],
-            new Edit(Node + "Storage/Tables/BlockWriter.cs", "File.AppendHandle!.Flush();", "")),
+            new Edit(Node + "Storage/Tables/BlockWriter.cs", "File.Flush();", "")),
         Bug("index file deleted while a snapshot lists it", ["Crash"],
             new Edit(Node + "Actors/Indexes/IndexSpaceManager.cs", "|| disk.Snapshots.RefersTo(file.Number)", "")),
         Bug("merge drops a tombstone that hides an older run", ["Crash"],

@@ -15,7 +15,6 @@ internal sealed class BlockWriter(ValueStore store, long keptFreeBytes)
     private const int BlocksPerWrite = 24;
 
     private readonly ArrayBufferWriter<byte> _buffer = new();
-    private long _flushedBytes;
 
     public ValueFile File { get; } = store.Files.Create(isIndex: true);
 
@@ -51,7 +50,7 @@ internal sealed class BlockWriter(ValueStore store, long keptFreeBytes)
     public void Complete()
     {
         WriteBuffer();
-        File.AppendHandle!.Flush();
+        File.Flush();
         File.EndWriting();
         store.Files.AssignCacheRange(File, File.SizeBytes);
     }
@@ -65,12 +64,6 @@ internal sealed class BlockWriter(ValueStore store, long keptFreeBytes)
     private void Write(ReadOnlySpan<byte> bytes)
     {
         store.RequireFreeSpace(bytes.Length + keptFreeBytes);
-        File.AppendHandle!.Append(bytes);
-        File.SizeBytes += bytes.Length;
-
-        // Flush regularly, so that one long flush at the end does not delay the write-ahead log.
-        if (File.SizeBytes - _flushedBytes < ValueWriter.FlushBytes) return;
-        _flushedBytes = File.SizeBytes;
-        File.AppendHandle.Flush();
+        File.Append(bytes);
     }
 }

@@ -11,8 +11,6 @@ internal sealed class LostValues
     /// <summary>The location at which each value was lost.</summary>
     private readonly Dictionary<StoredValue, long> _values = new(StoredValue.Identity);
     private volatile int _count;
-    private long _blockedIndex;
-    private long _wantedSnapshotIndex;
 
     public int Count => _count;
 
@@ -21,8 +19,8 @@ internal sealed class LostValues
     /// </summary>
     public long BlockedIndex
     {
-        get => Volatile.Read(ref _blockedIndex);
-        set => Volatile.Write(ref _blockedIndex, value);
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
     }
 
     /// <summary>
@@ -30,8 +28,8 @@ internal sealed class LostValues
     /// </summary>
     public long WantedSnapshotIndex
     {
-        get => Volatile.Read(ref _wantedSnapshotIndex);
-        set => Volatile.Write(ref _wantedSnapshotIndex, value);
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
     }
 
     public void Add(StoredValue value)

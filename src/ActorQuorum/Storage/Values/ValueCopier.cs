@@ -21,7 +21,6 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireFreeSpac
     private readonly HashSet<ValueFile> _shared = [];
     private ValueFile? _file;
     private long _fileLimit;
-    private long _unflushedBytes;
 
     public ValueReference Add(ReadOnlySpan<byte> value)
     {
@@ -65,10 +64,9 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireFreeSpac
     /// <summary>Makes all values durable. Later values go to the same file.</summary>
     public void Flush()
     {
-        if (_file is null || _buffer.WrittenCount + _unflushedBytes == 0) return;
+        if (_file is null || _buffer.WrittenCount + _file.UnflushedBytes == 0) return;
         Write();
-        _file.AppendHandle!.Flush();
-        _unflushedBytes = 0;
+        _file.Flush();
     }
 
     /// <summary>Like <see cref="Release"/>, but only for the new files that are full.</summary>
@@ -108,12 +106,7 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireFreeSpac
     private void Write()
     {
         requireFreeSpace(_buffer.WrittenCount);
-        _file!.AppendHandle!.Append(_buffer.WrittenSpan);
-        _file.SizeBytes += _buffer.WrittenCount;
-        _unflushedBytes += _buffer.WrittenCount;
+        _file!.Append(_buffer.WrittenSpan);
         _buffer.ResetWrittenCount();
-        if (_unflushedBytes < ValueWriter.FlushBytes) return;
-        _file.AppendHandle.Flush();
-        _unflushedBytes = 0;
     }
 }

@@ -20,7 +20,6 @@ internal enum ValueFileState
 /// </summary>
 internal sealed class ValueFile(int number)
 {
-    private long _sizeBytes;
     private int _readers;
     private int _holds;
     private volatile ValueFileState _state;
@@ -60,8 +59,26 @@ internal sealed class ValueFile(int number)
 
     public long SizeBytes
     {
-        get => Volatile.Read(ref _sizeBytes);
-        set => Volatile.Write(ref _sizeBytes, value);
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>The bytes that <see cref="Append"/> has added since the last <see cref="Flush"/>.</summary>
+    public long UnflushedBytes { get; private set; }
+
+    /// <summary>Appends bytes, and flushes regularly, so that one long flush at the end does not delay the write-ahead log.</summary>
+    public void Append(ReadOnlySpan<byte> bytes)
+    {
+        AppendHandle!.Append(bytes);
+        SizeBytes += bytes.Length;
+        UnflushedBytes += bytes.Length;
+        if (UnflushedBytes >= ValueWriter.FlushBytes) Flush();
+    }
+
+    public void Flush()
+    {
+        AppendHandle!.Flush();
+        UnflushedBytes = 0;
     }
 
     public void AddReaders(int count) => Interlocked.Add(ref _readers, count);

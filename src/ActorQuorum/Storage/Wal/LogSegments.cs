@@ -28,7 +28,6 @@ internal sealed class LogSegments(string directory)
     /// <summary>Records the final size of the last segment.</summary>
     public void Close(long sizeBytes)
     {
-        _segments[^1].SizeBytes = sizeBytes;
         EarlierBytes += sizeBytes;
         Closed = Closed.Add((Path.Combine(directory, SegmentHeader.GetFileName(_segments[^1].Number)), sizeBytes));
     }
@@ -43,11 +42,11 @@ internal sealed class LogSegments(string directory)
         if (first <= 0)
             return [];
 
-        List<Segment> unneeded = _segments[..first];
+        var unneeded = Closed[..first];
         _segments.RemoveRange(0, first);
         Closed = Closed[first..];
         EarlierBytes -= unneeded.Sum(segment => segment.SizeBytes);
-        return unneeded.ConvertAll(segment => Path.Combine(directory, SegmentHeader.GetFileName(segment.Number)));
+        return [.. unneeded.Select(segment => segment.Path)];
     }
 
     /// <summary>
@@ -65,7 +64,5 @@ internal sealed class LogSegments(string directory)
     private sealed record Segment(long Number, Dictionary<int, long> LastIndexes)
     {
         public bool HasLogStart { get; set; }
-
-        public long SizeBytes { get; set; }
     }
 }

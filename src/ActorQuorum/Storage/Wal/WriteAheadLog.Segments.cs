@@ -29,16 +29,8 @@ internal sealed partial class WriteAheadLog
     {
         // Start a new segment if this one is full, if a snapshot has replaced the whole log (so that the now obsolete segments can be
         // deleted soon), or if EndSegment has asked for it.
-        if (_file.Length >= options.SegmentSizeBytes || _wasReset || _segment == _endedSegment)
-        {
-            Roll();
-            AddBatchHeader();
-            AddStartPositions();
-        }
-        else
-        {
-            AddBatchHeader();
-        }
+        if (_file.Length >= options.SegmentSizeBytes || _wasReset || _segment == _endedSegment) Roll();
+        else AddBatchHeader();
     }
 
     /// <summary>
@@ -57,16 +49,8 @@ internal sealed partial class WriteAheadLog
     /// <summary>Starts a new segment or writes the buffer if necessary. A batch can be split between any two records.</summary>
     private void RollOrWriteIfFull()
     {
-        if (_file.Length + _buffer.Count >= options.SegmentSizeBytes)
-        {
-            Roll();
-            AddBatchHeader();
-            AddStartPositions();
-        }
-        else if (_buffer.Count >= ChunkBytes)
-        {
-            AppendBuffer();
-        }
+        if (_file.Length + _buffer.Count >= options.SegmentSizeBytes) Roll();
+        else if (_buffer.Count >= ChunkBytes) AppendBuffer();
     }
 
     private void Roll()
@@ -85,6 +69,8 @@ internal sealed partial class WriteAheadLog
         _preallocatedEnd = 0;
         _buffer.HeaderCrc = crc;
         _wasReset = false;
+        AddBatchHeader();
+        AddStartPositions();
     }
 
     /// <summary>Records the state and position of each group, so that recovery can start with this segment.</summary>
