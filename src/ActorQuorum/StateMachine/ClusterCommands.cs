@@ -14,15 +14,7 @@ internal sealed class ClusterCommands(StoreState state, Compactions compactions,
 {
     public CommandResult ChangeAuth(ReadOnlyMemory<byte> request)
     {
-        AuthChange change;
-        try
-        {
-            change = AuthChange.Parser.ParseFrom(request.Span);
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return state.Reject(Rejection.MalformedMessage);
-        }
+        if (AuthChange.Parser.ParseOrNull(request.Span) is not { } change) return state.Reject(Rejection.MalformedMessage);
 
         // The key for tokens has a fixed size in snapshots, so hash the secret, which can have any size.
         if (state.Level >= FeatureLevel.PrivateTokenKey && change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.SetTokenKey)

@@ -3,7 +3,6 @@ using ActorQuorum.JournalFormats;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Operations;
-using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine;
 
@@ -39,16 +38,7 @@ internal static class CommandGrowth
             _ => 0,
         };
 
-    private static bool AddsAuthData(ReadOnlyMemory<byte> authChange)
-    {
-        try
-        {
-            return AuthChange.Parser.ParseFrom(authChange.Span).Kind is AuthChange.Types.Kind.AddUser or AuthChange.Types.Kind.AddRole
-                or AuthChange.Types.Kind.GrantRole or AuthChange.Types.Kind.GrantPermission;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return false;
-        }
-    }
+    private static bool AddsAuthData(ReadOnlyMemory<byte> authChange) => AuthChange.Parser.ParseOrNull(authChange.Span)?.Kind
+        is AuthChange.Types.Kind.AddUser or AuthChange.Types.Kind.AddRole
+        or AuthChange.Types.Kind.GrantRole or AuthChange.Types.Kind.GrantPermission;
 }

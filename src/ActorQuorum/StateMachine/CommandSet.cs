@@ -6,7 +6,6 @@ using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
-using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine;
 
@@ -98,16 +97,9 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
 
     private static int? GetLevelOfAuthChange(ReadOnlySpan<byte> request)
     {
-        try
-        {
-            var kind = AuthChange.Parser.ParseFrom(request).Kind;
-            if (kind == AuthChange.Types.Kind.Unknown || !Enum.IsDefined(kind)) return FeatureLevel.Unknown;
-            return kind is AuthChange.Types.Kind.SetTokenKey or AuthChange.Types.Kind.LogOut ? FeatureLevel.PrivateTokenKey : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            // Every release rejects a malformed message in the same way, so it needs no newer level.
-            return null;
-        }
+        // Every release rejects a malformed message in the same way, so it needs no newer level.
+        if (AuthChange.Parser.ParseOrNull(request)?.Kind is not { } kind) return null;
+        if (kind == AuthChange.Types.Kind.Unknown || !Enum.IsDefined(kind)) return FeatureLevel.Unknown;
+        return kind is AuthChange.Types.Kind.SetTokenKey or AuthChange.Types.Kind.LogOut ? FeatureLevel.PrivateTokenKey : null;
     }
 }

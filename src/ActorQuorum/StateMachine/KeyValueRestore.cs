@@ -19,17 +19,8 @@ namespace ActorQuorum.StateMachine;
 /// </remarks>
 internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) : IStateRestore
 {
-    private KeyIndex? _index;
-    private AuthState _auth = AuthState.Initial;
-    private AlarmSet _alarms = AlarmSet.None;
-    private DeduplicationTables _writes = new();
     private StateHeader _header;
-
-    /// <summary>
-    /// The log index from which other members' snapshots are known to have the same history as this state
-    /// (<see cref="SSTableManifest.AgreedIndex"/>). Only a snapshot that lists SSTables contains it.
-    /// </summary>
-    private long _agreedIndex;
+    private RestoredState? _restored;
 
     public void Read(ISnapshotSource source) => Read(source, StateHeader.Read(source, store.Commands.SupportedLevel), import: null);
 
@@ -47,40 +38,34 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
 
         // The snapshot either lists existing SSTables (a manifest) or contains the keys, which are then read into memory or into new
         // SSTables.
-        var index = header.HasManifest ? ToIndex(source, SSTableManifest.Read(source, header))
-            : import is null ? ReadIntoMemory(source)
-            : ToIndex(source, ReadIntoFiles(source, import));
-        if (_header.HasLeases)
-        {
-            _auth = AuthState.ReadFrom(source);
-            _alarms = AlarmSet.ReadFrom(source);
-        }
+        var files = header.HasManifest ? SSTableManifest.Read(source, header) : import is null ? null : ReadIntoFiles(source, import);
+        var index = files is null ? ReadIntoMemory(source) : ToIndex(source, files);
+        var auth = header.HasLeases ? AuthState.ReadFrom(source) : AuthState.Initial;
+        var alarms = header.HasLeases ? AlarmSet.ReadFrom(source) : AlarmSet.None;
 
         // Newer formats have a flag for the deduplication tables. In older ones, the format number itself says whether they follow.
         var hasDeduplicationTables = header.Format < StateHeader.FormatWithBcrypt
             ? header.Format == StateHeader.FormatWithWrites
             : source.ReadNumber() != 0;
-        if (hasDeduplicationTables) _writes = DeduplicationTables.ReadFrom(source);
-        if (TokenKeyTrailer.IsPresent(header.Level)) _auth = _auth.WithTokenKey(TokenKeyTrailer.Read(source));
+        var writes = hasDeduplicationTables ? DeduplicationTables.ReadFrom(source) : new();
+        if (TokenKeyTrailer.IsPresent(header.Level)) auth = auth.WithTokenKey(TokenKeyTrailer.Read(source));
         values.Complete();
 
         // Large values that did not fit on the disk stay in memory, and are queued to be written later.
         index.Unwritten.AddRange(values.Unwritten);
         index.Journals = header.Journals;
-        _index = index;
+        _restored = new(index, header.Revision, header.Compacted, auth, alarms, header.Level)
+        {
+            Writes = writes, AgreedIndex = files?.AgreedIndex ?? 0,
+        };
     }
 
     public void Release() => values.Release();
 
     public void Install() => InstallInto(store);
 
-    public void InstallInto(KeyValueStore target)
-    {
-        var index = _index ?? throw new InvalidOperationException("Read a snapshot before installing it.");
-        target.ReplaceState(
-            new(index, _header.Revision, _header.Compacted, _auth, _alarms, _header.Level) { Writes = _writes,
-                AgreedIndex = _agreedIndex });
-    }
+    public void InstallInto(KeyValueStore target) =>
+        target.ReplaceState(_restored ?? throw new InvalidOperationException("Read a snapshot before installing it."));
 
     /// <summary>
     /// Reads each key, which is preceded by its length plus one so that zero can end the list. The caller must read a key's versions before
@@ -121,7 +106,6 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
     {
         // NetKeys is the number of keys that the SSTables create, minus the number that they delete.
         CheckLiveKeyCount(source, files.Runs.NetKeys);
-        _agreedIndex = files.AgreedIndex;
         var history = new KeyHistory([], _header.Revision, _header.Compacted) { Start = _header.Revision, Gaps = _header.Gaps };
         return new(files.Runs, files.Sizes, files.MeasuredAt, history, LeaseTable.Restored(ReadLeases(source, files.KeysByLease), []));
     }

@@ -32,6 +32,7 @@ internal sealed class KeyValueStore
 {
     private readonly StoreState _state;
     private readonly KeyWrites _keys;
+    private readonly PutBatchApplier _putBatches;
     private readonly ClusterCommands _cluster;
     private readonly LostValueCommands _losses;
 
@@ -53,6 +54,7 @@ internal sealed class KeyValueStore
         Compactions = new(_state, Space, Current);
         Files = new(_state, Current, Compactions);
         _keys = new(_state, Current, Handlers);
+        _putBatches = new(_state, Current);
         Outcomes = new(_state, Current, Retries);
         Leases = new(_state, Current, _keys);
         _cluster = new(_state, Compactions, Leases);
@@ -270,14 +272,14 @@ internal sealed class KeyValueStore
         if (_isRejectingWrite && KeyWrites.Handles(kind)) return _state.Reject(Rejection.ValueLost);
 
         // A batch of puts or of processor outcomes checks permissions itself, because each command in it has its own caller.
-        if (kind == CommandKind.PutBatch) return _keys.PutAll(index, new(request));
+        if (kind == CommandKind.PutBatch) return _putBatches.Apply(index, new(request));
         if (kind == CommandKind.Outcomes) return Outcomes.Apply(index, request);
         if (!_state.Auth.IsEnabled) return Dispatch(index, kind, request);
         try
         {
             // Checking access to a lease reads the lease's keys. This thread must not wait for the disk, so if the keys are not cached, the
             // check is repeated on another thread, against a fork (a copy-on-write copy) of the index.
-            using var reads = DiskReads.Forbid(true);
+            using var reads = DiskReads.Forbid();
             if (AccessRules.Check(_state.Auth, caller, kind, request, Index) is { } rejection) return _state.Reject(rejection);
         }
         catch (ValueUnavailableException)
@@ -295,7 +297,7 @@ internal sealed class KeyValueStore
 
     private CommandResult? Dispatch(long index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
-        if (!_state.Alarms.IsEmpty && _state.Alarms.Restrict(kind, request) is { } restriction) return _state.Reject(restriction);
+        if (_state.Alarms.Restrict(kind, request) is { } restriction) return _state.Reject(restriction);
         return kind switch
         {
             CommandKind.PurgeJournal when JournalPurge.Read(request) is { Revision: > 0 } purge => Compactions.Purge(index, purge),

@@ -46,14 +46,12 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         return few;
     }
 
-    /// <summary>
-    /// Applies the command at log index <paramref name="index"/>. For a batch of puts, call <see cref="PutAll(long, PutBatch)"/> instead.
-    /// </summary>
+    /// <summary>Applies the command at log index <paramref name="index"/>. A batch of puts needs <see cref="PutBatchApplier"/>.</summary>
     public CommandResult? Write(long index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
         try
         {
-            using var reads = DiskReads.Forbid(true);
+            using var reads = DiskReads.Forbid();
             return kind switch
             {
                 CommandKind.Put => Put(request),
@@ -69,26 +67,6 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         }
     }
 
-    /// <summary>
-    /// Applies a batch of independent puts. It first looks up the versions that they replace, so that no disk read can interrupt the batch
-    /// halfway.
-    /// </summary>
-    public CommandResult? PutAll(long index, PutBatch batch)
-    {
-        KeyVersion?[] replaced;
-        try
-        {
-            using var reads = DiskReads.Forbid(true);
-            replaced = PutBatchApplier.FindReplaced(Index, batch);
-        }
-        catch (ValueUnavailableException)
-        {
-            return FindReplacedOnFork(index, batch);
-        }
-
-        return PutAll(index, batch, replaced);
-    }
-
     /// <summary>Deletes a few keys in one revision.</summary>
     public CommandResult Delete(List<KeyVersion> keys, EncodedResponse response)
     {
@@ -102,14 +80,6 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
     private CommandResult Put(ReadOnlyMemory<byte> request) => PutFields.Read(request, out var fields) is { } rejection
         ? state.Reject(rejection)
         : current.Complete(current.Context.Apply(Index, fields, isFinal: true));
-
-    private CommandResult PutAll(long index, PutBatch batch, KeyVersion?[] replaced)
-    {
-        var applier = new PutBatchApplier(Index, state.Auth, state.Alarms, state.Writes, state.Revision);
-        var result = applier.Execute(index, batch, replaced);
-        state.SetRevision(applier.Revision);
-        return result;
-    }
 
     private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
     {
@@ -153,9 +123,6 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         state.Level >= FeatureLevel.JournalClusters ? JournalRoutingGuard.CheckTxn(keys, txn) : null;
 
     // The lambdas below are in separate methods, so that the fast path does not allocate their closures.
-    private CommandResult? FindReplacedOnFork(long index, PutBatch batch) =>
-        current.RunOnFork((_, fork) => PutBatchApplier.FindReplaced(fork, batch), replaced => PutAll(index, batch, replaced));
-
     private CommandResult? WriteOnFork(CommandKind kind, ReadOnlyMemory<byte> request) => current.WriteOnFork((prepared, fork) =>
     {
         if (Command.IsForJournal(kind))

@@ -48,7 +48,7 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
         Queue<KeyVersion?> replaced;
         try
         {
-            using var reads = DiskReads.Forbid(true);
+            using var reads = DiskReads.Forbid();
             replaced = FindReplaced(state.Index, batch);
         }
         catch (ValueUnavailableException)

@@ -29,7 +29,7 @@ public sealed class RetryBugs(ITestOutputHelper output) : KnownBugs(output)
             with { Nodes = 3, Seconds = 15, Faults = ["Duplication"] },
         new Mutant("write of an expired session applied again", new Edit(Sessions, ": write.Since >= _evictedUpTo", ": true"))
             with { Nodes = 3, Seconds = 60, OperationsPerSecond = 1, Faults = ["Duplication"] },
-        new Mutant("snapshot loses the write sessions", new Edit(Restore, "{ Writes = _writes,", "{ Writes = _writes = new(),"))
+        new Mutant("snapshot loses the write sessions", new Edit(Restore, "Writes = writes,", "Writes = writes = new(),"))
             with { Nodes = 3, Snapshots = true, Faults = ["Crash"] },
     ];
 

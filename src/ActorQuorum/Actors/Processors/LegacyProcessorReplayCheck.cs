@@ -76,7 +76,7 @@ internal sealed class LegacyProcessorReplayCheck(
     {
         try
         {
-            using var reads = DiskReads.Forbid(true);
+            using var reads = DiskReads.Forbid();
             foreach (var compare in txn.Body.Compares)
             {
                 if (compare.ExpectedRevision > 0) CheckRevision(compare, index);

@@ -149,12 +149,10 @@ internal sealed class AuthTokens(TimeProvider time)
 
     private sealed record CachedToken(Caller Caller, ReadOnlyMemory<byte> Key, DateTimeOffset IssuedAt, long Logouts)
     {
-        private long _lastTimestamp;
-
         public long LastTimestamp
         {
-            get => Volatile.Read(ref _lastTimestamp);
-            set => Volatile.Write(ref _lastTimestamp, value);
+            get => Volatile.Read(ref field);
+            set => Volatile.Write(ref field, value);
         }
     }
 }

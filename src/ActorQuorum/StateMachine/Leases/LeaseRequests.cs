@@ -18,11 +18,8 @@ internal struct LeaseFields : IWireFields
 
     public readonly long GrantedId => _second;
 
-    public static Rejection? Read(ReadOnlyMemory<byte> request, out LeaseFields fields)
-    {
-        fields = default;
-        return WireFields.TryRead(request, ref fields) ? null : Rejection.MalformedMessage;
-    }
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out LeaseFields fields) =>
+        WireFields.TryRead(request, out fields) ? null : Rejection.MalformedMessage;
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
@@ -64,45 +61,20 @@ internal static class LeaseRequests
 
     public static ReadOnlyMemory<byte> All(in Caller caller = default) => Encode(CommandKind.Leases, caller);
 
-    /// <summary>A command that removes expired leases. Field 1 contains their ids.</summary>
-    public static ReadOnlyMemory<byte> Expire(ReadOnlySpan<long> ids)
-    {
-        var size = Command.PrefixBytes;
-        foreach (var id in ids) size += WireWriter.NumberFieldSize((ulong)id);
-        var buffer = new byte[size];
-        var writer = new WireWriter(buffer.AsSpan(Command.PrefixBytes));
-        foreach (var id in ids) writer.Number(1, id);
-        return Command.AddPrefix(buffer, CommandKind.LeasesExpired, Caller.Process);
-    }
+    /// <summary>A command that removes expired leases. It has the format of <see cref="RecordTimes"/>, without any times.</summary>
+    public static ReadOnlyMemory<byte> Expire(ReadOnlySpan<long> ids) =>
+        EncodeTimes(CommandKind.LeasesExpired, Array.ConvertAll(ids.ToArray(), id => new LeaseTime(id, 0)));
 
     /// <summary>Reads the ids of an <see cref="Expire"/> command. Returns false if the command is malformed.</summary>
     public static bool TryReadExpired(ReadOnlyMemory<byte> request, out List<long> ids)
     {
-        ids = [];
-        var reader = new WireReader(request.Span);
-        while (reader.Next())
-        {
-            if (reader.Tag == WireReader.MakeTag(1, WireType.Varint)) ids.Add(reader.Number());
-            else reader.Skip();
-        }
-
-        return !reader.IsMalformed;
+        var isWellFormed = TryReadTimes(request, out var times);
+        ids = times.ConvertAll(time => time.Id);
+        return isWellFormed;
     }
 
     /// <summary>A command that records remaining times. Each id (field 1) is followed by its time (field 2), unless that is zero.</summary>
-    public static ReadOnlyMemory<byte> RecordTimes(IReadOnlyList<LeaseTime> times)
-    {
-        var buffer = new byte[Command.PrefixBytes + times.Sum(
-            time => WireWriter.NumberFieldSize((ulong)time.Id) + WireWriter.NumberFieldSize((ulong)time.RemainingMilliseconds))];
-        var writer = new WireWriter(buffer.AsSpan(Command.PrefixBytes));
-        foreach (var (id, remainingMilliseconds) in times)
-        {
-            writer.Number(1, id);
-            writer.Number(2, remainingMilliseconds);
-        }
-
-        return Command.AddPrefix(buffer, CommandKind.LeaseTimes, Caller.Process);
-    }
+    public static ReadOnlyMemory<byte> RecordTimes(IReadOnlyList<LeaseTime> times) => EncodeTimes(CommandKind.LeaseTimes, times);
 
     /// <summary>Reads a <see cref="RecordTimes"/> command. Returns false if the command is malformed.</summary>
     public static bool TryReadTimes(ReadOnlyMemory<byte> request, out List<LeaseTime> times)
@@ -118,6 +90,20 @@ internal static class LeaseRequests
         }
 
         return !reader.IsMalformed;
+    }
+
+    private static ReadOnlyMemory<byte> EncodeTimes(CommandKind kind, IReadOnlyList<LeaseTime> times)
+    {
+        var buffer = new byte[Command.PrefixBytes + times.Sum(
+            time => WireWriter.NumberFieldSize((ulong)time.Id) + WireWriter.NumberFieldSize((ulong)time.RemainingMilliseconds))];
+        var writer = new WireWriter(buffer.AsSpan(Command.PrefixBytes));
+        foreach (var (id, remainingMilliseconds) in times)
+        {
+            writer.Number(1, id);
+            writer.Number(2, remainingMilliseconds);
+        }
+
+        return Command.AddPrefix(buffer, kind, Caller.Process);
     }
 
     private static ReadOnlyMemory<byte> Encode(CommandKind kind, in Caller caller, long first = 0, long second = 0)

@@ -20,6 +20,7 @@ internal ref struct LiveKeys
     /// </summary>
     private readonly long _lastVisible;
     private readonly IEnumerator<KeyVersion?>? _merged;
+
     // The tree never gets this deep: even with half-full nodes (16 entries), eight levels hold over four billion keys.
     private InlineArray12<Step> _path;
     private int _depth;

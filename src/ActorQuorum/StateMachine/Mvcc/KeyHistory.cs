@@ -6,7 +6,7 @@ namespace ActorQuorum.StateMachine.Mvcc;
 /// any thread can read.
 /// </summary>
 /// <remarks>
-/// New versions stay pending until <see cref="Close()"/> publishes their revision atomically. Compaction removes versions from the front.
+/// New versions stay pending until <see cref="Close"/> publishes their revision atomically. Compaction removes versions from the front.
 /// The keys of Akka.Persistence journals are compacted further than the others, so their versions are replaced in place by blank
 /// placeholders, which readers skip.
 /// </remarks>
@@ -29,7 +29,7 @@ internal sealed class KeyHistory
     private List<KeyVersion> _pending = [];
     private bool _isInOrder = true;
 
-    /// <summary>The number of pending versions that an incremental <see cref="Close(int)"/> has already appended.</summary>
+    /// <summary>The number of pending versions that an incremental <see cref="Close"/> has already appended.</summary>
     private int _appendedCount;
 
     // A linked list of arrays, because a single array would be copied when it grows.
@@ -120,12 +120,11 @@ internal sealed class KeyHistory
     /// <summary>Removes the versions of the revision in progress.</summary>
     public void Undo() => Clear();
 
-    /// <summary>Completes the revision in progress. All its versions become visible atomically.</summary>
-    public void Close() => Close(int.MaxValue);
-
-    /// <summary>Completes the revision in progress incrementally, at most <paramref name="limit"/> versions per call.</summary>
+    /// <summary>
+    /// Completes the revision in progress, at most <paramref name="limit"/> versions per call. All its versions become visible atomically.
+    /// </summary>
     /// <returns>True when the revision is complete.</returns>
-    public bool Close(int limit)
+    public bool Close(int limit = int.MaxValue)
     {
         if (_pending.Count == 0)
         {

@@ -10,11 +10,8 @@ internal struct CompactionFields : IWireFields
     /// <summary>The oldest revision that stays readable.</summary>
     public long Revision { get; private set; }
 
-    public static Rejection? Read(ReadOnlyMemory<byte> request, out CompactionFields fields)
-    {
-        fields = default;
-        return WireFields.TryRead(request, ref fields) ? null : Rejection.MalformedMessage;
-    }
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out CompactionFields fields) =>
+        WireFields.TryRead(request, out fields) ? null : Rejection.MalformedMessage;
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {

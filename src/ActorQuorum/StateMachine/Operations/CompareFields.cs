@@ -55,13 +55,10 @@ internal struct CompareFields : IWireFields
 
     private readonly ReadOnlySpan<byte> Value => OperandMatchesTarget ? _value.Span : default;
 
-    public static Rejection? Read(ReadOnlyMemory<byte> compare, out CompareFields fields)
-    {
-        fields = default;
-        return !WireFields.TryRead(compare, ref fields) ? Rejection.MalformedMessage
-            : fields._key.IsEmpty ? Rejection.NoKey
-            : null;
-    }
+    public static Rejection? Read(ReadOnlyMemory<byte> compare, out CompareFields fields) =>
+        !WireFields.TryRead(compare, out fields) ? Rejection.MalformedMessage
+        : fields._key.IsEmpty ? Rejection.NoKey
+        : null;
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {

@@ -13,13 +13,10 @@ internal struct DeleteRangeFields : IWireFields
     /// <summary>Whether the response must contain the deleted versions.</summary>
     public bool WantsPrevious { get; private set; }
 
-    public static Rejection? Read(ReadOnlyMemory<byte> request, out DeleteRangeFields fields)
-    {
-        fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Rejection.MalformedMessage
-            : fields.Interval.Start.IsEmpty ? Rejection.NoKey
-            : null;
-    }
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out DeleteRangeFields fields) =>
+        !WireFields.TryRead(request, out fields) ? Rejection.MalformedMessage
+        : fields.Interval.Start.IsEmpty ? Rejection.NoKey
+        : null;
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {

@@ -24,15 +24,12 @@ internal struct PutFields : IWireFields
     /// <summary>Whether the key must exist.</summary>
     public readonly bool NeedsPrevious => IgnoresValue || IgnoresLease;
 
-    public static Rejection? Read(ReadOnlyMemory<byte> request, out PutFields fields)
-    {
-        fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Rejection.MalformedMessage
-            : fields.Key.IsEmpty ? Rejection.NoKey
-            : fields.IgnoresValue && !fields.Value.IsEmpty ? Rejection.ValueProvided
-            : fields.IgnoresLease && fields.Lease != 0 ? Rejection.LeaseProvided
-            : null;
-    }
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out PutFields fields) =>
+        !WireFields.TryRead(request, out fields) ? Rejection.MalformedMessage
+        : fields.Key.IsEmpty ? Rejection.NoKey
+        : fields.IgnoresValue && !fields.Value.IsEmpty ? Rejection.ValueProvided
+        : fields.IgnoresLease && fields.Lease != 0 ? Rejection.LeaseProvided
+        : null;
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {

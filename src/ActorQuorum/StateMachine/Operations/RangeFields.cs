@@ -75,15 +75,11 @@ internal struct RangeFields : IWireFields
     /// <summary>Whether the keys can be returned straight from the index, without sorting or filtering.</summary>
     public readonly bool IsInKeyOrder => SortOrder == SortOrder.None && SortTarget == SortTarget.Key && !HasRevisionBounds;
 
-    public static Rejection? Read(ReadOnlyMemory<byte> request, out RangeFields fields)
-    {
-        fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Rejection.MalformedMessage
-            : fields.Interval.Start.IsEmpty ? Rejection.NoKey
-            : (uint)fields.SortOrder > (uint)SortOrder.Descending || (uint)fields.SortTarget > (uint)SortTarget.Value
-                ? Rejection.UnknownSort
-            : null;
-    }
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out RangeFields fields) =>
+        !WireFields.TryRead(request, out fields) ? Rejection.MalformedMessage
+        : fields.Interval.Start.IsEmpty ? Rejection.NoKey
+        : (uint)fields.SortOrder > (uint)SortOrder.Descending || (uint)fields.SortTarget > (uint)SortTarget.Value ? Rejection.UnknownSort
+        : null;
 
     // Each case below is a protobuf tag: the field number shifted left by three bits, combined with the wire type.
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)

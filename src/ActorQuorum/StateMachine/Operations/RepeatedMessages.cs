@@ -39,8 +39,7 @@ internal readonly struct RepeatedMessages<T>(ReadOnlyMemory<byte> message, int n
         {
             get
             {
-                T fields = default;
-                WireFields.TryRead(Encoded, ref fields);
+                WireFields.TryRead(Encoded, out T fields);
                 return fields;
             }
         }

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
+using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Operations;
 
@@ -13,13 +14,28 @@ internal interface IWireFields
     bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message);
 }
 
-/// <summary>Parses a protobuf message into an <see cref="IWireFields"/> struct.</summary>
+/// <summary>Parses a protobuf message into an <see cref="IWireFields"/> struct or a generated class.</summary>
 internal static class WireFields
 {
+    /// <summary>Returns null if the bytes are not a valid message.</summary>
+    public static T? ParseOrNull<T>(this MessageParser<T> parser, ReadOnlySpan<byte> message)
+        where T : class, IMessage<T>
+    {
+        try
+        {
+            return parser.ParseFrom(message);
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Reads all known fields and skips the others. Returns false if the bytes are not a valid message.</summary>
-    public static bool TryRead<T>(ReadOnlyMemory<byte> message, ref T fields)
+    public static bool TryRead<T>(ReadOnlyMemory<byte> message, out T fields)
         where T : struct, IWireFields
     {
+        fields = default;
         var reader = new WireReader(message.Span);
         while (reader.Next())
         {

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Processors;
@@ -58,27 +59,22 @@ internal sealed class OutcomeParts
         }
 
         _parts.Add(request[position..]);
-        if (after == 0) return Join();
-        _incompleteRange = (index - (long)before, index);
-        return null;
-    }
-
-    private OutcomeBatch? Join()
-    {
-        try
+        if (after > 0)
         {
-            if (_parts is [var only]) return OutcomeBatch.Parser.ParseFrom(only.Span);
-            using var whole = new MemoryStream(_parts.Sum(part => part.Length));
-            foreach (var part in _parts) whole.Write(part.Span);
-            return OutcomeBatch.Parser.ParseFrom(whole.GetBuffer(), 0, (int)whole.Length);
-        }
-        catch (InvalidProtocolBufferException)
-        {
+            _incompleteRange = (index - (long)before, index);
             return null;
         }
-        finally
-        {
-            _parts.Clear();
-        }
+
+        var batch = OutcomeBatch.Parser.ParseOrNull(Join());
+        _parts.Clear();
+        return batch;
+    }
+
+    private ReadOnlySpan<byte> Join()
+    {
+        if (_parts is [var only]) return only.Span;
+        using var whole = new MemoryStream(_parts.Sum(part => part.Length));
+        foreach (var part in _parts) whole.Write(part.Span);
+        return whole.GetBuffer().AsSpan(0, (int)whole.Length);
     }
 }

@@ -29,13 +29,10 @@ internal struct ProcessFields : IWireFields
     public static ProcessFields Of(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out _, out var request) && Read(request, out var fields) is null ? fields : default;
 
-    public static Rejection? Read(ReadOnlyMemory<byte> request, out ProcessFields fields)
-    {
-        fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Rejection.MalformedMessage
-            : !ProcessorNames.IsValid(fields._name.Span) ? ProcessorRejection.BadName
-            : null;
-    }
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out ProcessFields fields) =>
+        !WireFields.TryRead(request, out fields) ? Rejection.MalformedMessage
+        : !ProcessorNames.IsValid(fields._name.Span) ? ProcessorRejection.BadName
+        : null;
 
     public static ReadOnlyMemory<byte> Encode(string name, ReadOnlySpan<byte> payload) =>
         Command.Encode(CommandKind.Process, new ProcessRequest { Name = name, Payload = ByteString.CopyFrom(payload) }, Caller.Process);

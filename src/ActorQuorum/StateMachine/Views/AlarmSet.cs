@@ -48,15 +48,9 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
 
     public static AlarmSet ReadFrom(ISnapshotSource source)
     {
-        try
-        {
-            var stored = StoredAlarms.Parser.ParseFrom(source.ReadSized("the list of alarms"));
-            return new([.. stored.Activated.Select(Restore)], [.. stored.Raised.Select(Restore)]);
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            throw source.CorruptionError("its list of alarms cannot be decoded");
-        }
+        var stored = StoredAlarms.Parser.ParseOrNull(source.ReadSized("the list of alarms"))
+            ?? throw source.CorruptionError("its list of alarms cannot be decoded");
+        return new([.. stored.Activated.Select(Restore)], [.. stored.Raised.Select(Restore)]);
     }
 
     public void WriteTo(ISnapshotSink sink) => sink.WriteSized(Encode());
@@ -83,12 +77,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     public AlarmSet Apply(ReadOnlyMemory<byte> request, bool isFromCluster, out byte[] response, out Rejection? rejection)
     {
         (response, rejection) = ([], null);
-        AlarmRequest parsed;
-        try
-        {
-            parsed = AlarmRequest.Parser.WithDiscardUnknownFields(true).ParseFrom(request.Span);
-        }
-        catch (InvalidProtocolBufferException)
+        if (AlarmRequest.Parser.WithDiscardUnknownFields(true).ParseOrNull(request.Span) is not { } parsed)
         {
             rejection = Rejection.MalformedMessage;
             return this;

@@ -110,14 +110,9 @@ internal sealed class KeyValueView(
         }
 
         ReadMeter.Spend(request.Length / OperationBytes);
-        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Keys) is { } rejection)
+        if ((AccessRules.Check(Auth, caller, kind, request, Keys) ?? Alarms.Restrict(kind, request)) is { } rejection)
         {
             return rejection.At(Revision);
-        }
-
-        if (!Alarms.IsEmpty && Alarms.Restrict(kind, request) is { } restriction)
-        {
-            return restriction.At(Revision);
         }
 
         return kind switch
@@ -150,7 +145,7 @@ internal sealed class KeyValueView(
         ReadMeter.Spend(message.Length / OperationBytes);
 
         // Check the permissions first, because the estimate reveals how many keys a range has.
-        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Keys) is { } rejection) return rejection.At(Revision);
+        if (AccessRules.Check(Auth, caller, kind, message, Keys) is { } rejection) return rejection.At(Revision);
         var isExcessive = TxnFields.Parse(message, out var txn) is null && RequestCost.IsExcessive(txn, Keys, Revision, QuotaBytes);
         return isExcessive ? Rejection.TooMuchWork.At(Revision) : null;
     }

@@ -4,7 +4,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Wal;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
-using Google.Protobuf;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Views;
 
@@ -84,20 +84,11 @@ internal sealed class StartupAuthGuard
     private static bool IsPending(LogPosition command, PublishedState state) =>
         state.AppliedIndex < command.Index && state.AppliedTerm <= command.Term;
 
-    private static AuthChange? ReadChange(Entry entry)
-    {
-        if (entry.Kind != EntryKind.Command) return null;
-        if (!Command.TryDecode(entry.Payload, out var kind, out var request) || kind != CommandKind.Auth) return null;
-        try
-        {
-            return AuthChange.Parser.ParseFrom(request.Span);
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            // The state machine rejects a malformed command, so the command changes nothing.
-            return null;
-        }
-    }
+    /// <summary>Returns null for any other entry, and for a malformed command, which the state machine rejects.</summary>
+    private static AuthChange? ReadChange(Entry entry) =>
+        entry.Kind == EntryKind.Command && Command.TryDecode(entry.Payload, out var kind, out var request) && kind == CommandKind.Auth
+            ? AuthChange.Parser.ParseOrNull(request.Span)
+            : null;
 
     private sealed record AppliedUsers(AuthState Users, LogPosition Entry);
 }

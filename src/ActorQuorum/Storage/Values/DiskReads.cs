@@ -26,10 +26,10 @@ internal readonly ref struct DiskReads
 
     private readonly bool _wereForbidden;
 
-    private DiskReads(bool areForbidden)
+    private DiskReads(bool wereForbidden)
     {
-        _wereForbidden = t_areForbidden;
-        t_areForbidden = areForbidden;
+        _wereForbidden = wereForbidden;
+        t_areForbidden = true;
         if (!_wereForbidden) t_blocks = 0;
     }
 
@@ -41,7 +41,7 @@ internal readonly ref struct DiskReads
 
     public static bool HasMissed => t_hasMissed == true;
 
-    public static DiskReads Forbid(bool areForbidden = true) => new(areForbidden);
+    public static DiskReads Forbid() => new(t_areForbidden);
 
     /// <summary>
     /// Runs a read with disk access forbidden, and without the cost of an exception for a cache miss. The read gets zeros for each uncached
