@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
+using System.Text.Unicode;
 
 namespace ActorQuorum.Commands;
 
@@ -14,7 +16,8 @@ internal static class PackedText
 
     public static byte[] Encode(string text)
     {
-        if (!HasLoneSurrogate(text)) return Encoding.UTF8.GetBytes(text);
+        var utf8 = new byte[Encoding.UTF8.GetByteCount(text)];
+        if (Utf8.FromUtf16(text, utf8, out _, out _, replaceInvalidSequences: false) == OperationStatus.Done) return utf8;
         var bytes = new byte[1 + (text.Length * sizeof(char))];
         bytes[0] = Utf16Marker;
         for (var i = 0; i < text.Length; i++) BinaryPrimitives.WriteUInt16BigEndian(bytes.AsSpan(1 + (i * sizeof(char))), text[i]);
@@ -27,16 +30,5 @@ internal static class PackedText
         var text = new char[units.Length / sizeof(char)];
         for (var i = 0; i < text.Length; i++) text[i] = (char)BinaryPrimitives.ReadUInt16BigEndian(units[(i * sizeof(char))..]);
         return new(text);
-    }
-
-    private static bool HasLoneSurrogate(ReadOnlySpan<char> text)
-    {
-        while (text.IndexOfAnyInRange('\ud800', '\udfff') is var at and >= 0)
-        {
-            if (at + 1 == text.Length || !char.IsSurrogatePair(text[at], text[at + 1])) return true;
-            text = text[(at + 2)..];
-        }
-
-        return false;
     }
 }

@@ -16,8 +16,8 @@ internal sealed record AnnounceErasureStep(string PersistenceId, KeyName Id, lon
 {
     public const int Kind = 8;
 
-    public static AnnounceErasureStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
-        new(reader.Text(), reader.Name(request), reader.IsAtEnd ? null : reader.Number());
+    public static AnnounceErasureStep Read(ref PackedReader reader) =>
+        new(reader.Text(), reader.Name(), reader.IsAtEnd ? null : reader.Number());
 
     public void WriteTo(PackedWriter request)
     {

@@ -199,55 +199,47 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     }
 
     /// <summary>Returns null if the request is malformed, or exceeds a limit.</summary>
-    public static AppendBatch? Read(ReadOnlyMemory<byte> request)
+    public static AppendBatch? Read(ReadOnlyMemory<byte> request) => PackedReader.TryParse<AppendBatch>(request, static (ref reader) =>
     {
-        try
+        var clusterId = reader.FixedNumber();
+        var time = reader.FixedNumber();
+        var keys = reader.Keys();
+        var flags = reader.Number();
+        var packing = (IndexPacking)(flags & ~(StrictFlag | ShareFlag | WritersFlag));
+        var isStrict = (flags & StrictFlag) != 0;
+        long? shareId = (flags & ShareFlag) == 0 ? null : reader.FixedNumber();
+        var hasWriterFingerprints = (flags & WritersFlag) != 0;
+        if ((shareId is not null || hasWriterFingerprints) && !isStrict) return null;
+        var count = reader.Count();
+        if (count > MaxRecords || !Enum.IsDefined(packing)) return null;
+        var records = new AppendRecord[count];
+        var keysLeft = MaxKeys;
+        var events = 0L;
+        for (var i = 0; i < count; i++)
         {
-            var reader = new PackedReader(default, request.Span);
-            var clusterId = reader.FixedNumber();
-            var time = reader.FixedNumber();
-            var prefix = reader.Text();
-            var flags = reader.Number();
-            var packing = (IndexPacking)(flags & ~(StrictFlag | ShareFlag | WritersFlag));
-            var isStrict = (flags & StrictFlag) != 0;
-            long? shareId = (flags & ShareFlag) == 0 ? null : reader.FixedNumber();
-            var hasWriterFingerprints = (flags & WritersFlag) != 0;
-            if ((shareId is not null || hasWriterFingerprints) && !isStrict) return null;
-            var count = reader.Count();
-            if (count > MaxRecords || !Enum.IsDefined(packing) || !PersistenceKeys.IsName(prefix)) return null;
-            var records = new AppendRecord[count];
-            var keysLeft = MaxKeys;
-            var events = 0L;
-            for (var i = 0; i < count; i++)
-            {
-                records[i] = ReadRecord(ref reader, request, i, keysLeft, flags);
-                keysLeft -= AppendRecord.UntaggedKeys + records[i].Tags.Length;
-                events += records[i].EventCount;
-            }
-
-            if (!reader.IsAtEnd || events > MaxEvents) return null;
-            return new(clusterId, Math.Clamp(time, 1, MaxTime), new(prefix), records)
-            {
-                IndexPacking = packing, IsStrict = isStrict, ShareId = shareId, HasWriterFingerprints = hasWriterFingerprints,
-            };
+            records[i] = ReadRecord(ref reader, i, keysLeft, flags);
+            keysLeft -= AppendRecord.UntaggedKeys + records[i].Tags.Length;
+            events += records[i].EventCount;
         }
-        catch (InvalidDataException)
+
+        if (events > MaxEvents) return null;
+        return new(clusterId, Math.Clamp(time, 1, MaxTime), keys, records)
         {
-            return null;
-        }
-    }
+            IndexPacking = packing, IsStrict = isStrict, ShareId = shareId, HasWriterFingerprints = hasWriterFingerprints,
+        };
+    });
 
-    private static AppendRecord ReadRecord(ref PackedReader reader, ReadOnlyMemory<byte> request, int number, int keysLeft, long flags)
+    private static AppendRecord ReadRecord(ref PackedReader reader, int number, int keysLeft, long flags)
     {
-        var id = reader.Name(request);
+        var id = reader.Name();
         var knownHighest = reader.Number();
         var last = reader.Number();
         var tagCount = reader.Count();
         if (AppendRecord.UntaggedKeys + tagCount > keysLeft || last <= knownHighest || last < 0) throw reader.Corrupt();
         var tags = tagCount == 0 ? [] : new KeyName[tagCount];
-        for (var i = 0; i < tagCount; i++) tags[i] = reader.Name(request);
+        for (var i = 0; i < tagCount; i++) tags[i] = reader.Name();
         if (tagCount > 1 && tags.DistinctBy(tag => new Bytes(tag.Memory)).Count() < tagCount) throw reader.Corrupt();
-        var value = reader.Bytes(request);
+        var value = reader.Memory();
         var isContinuation = (flags & ShareFlag) != 0 && reader.Number() != 0;
         var writer = (flags & WritersFlag) == 0 ? 0 : reader.Fingerprint();
         return new(number, id, knownHighest, last, CountEvents(value.Span), tags, value)

@@ -12,8 +12,7 @@ internal sealed record AwaitRepairStep(KeyName Id, long Tags) : IJournalStep
 {
     public const int Kind = 9;
 
-    public static AwaitRepairStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
-        new(reader.Name(request), reader.FixedNumber());
+    public static AwaitRepairStep Read(ref PackedReader reader) => new(reader.Name(), reader.FixedNumber());
 
     public void WriteTo(PackedWriter request) => request.Number(Kind).Bytes(Id.Span).FixedNumber(Tags);
 }

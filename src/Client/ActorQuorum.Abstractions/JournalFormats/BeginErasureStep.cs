@@ -16,8 +16,7 @@ internal sealed record BeginErasureStep(KeyName Id, bool RequiresOwnership) : IJ
 {
     public const int Kind = 3;
 
-    public static BeginErasureStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
-        new(reader.Name(request), reader.Number() != 0);
+    public static BeginErasureStep Read(ref PackedReader reader) => new(reader.Name(), reader.Number() != 0);
 
     public void WriteTo(PackedWriter request) => request.Number(Kind).Bytes(Id.Span).Number(RequiresOwnership ? 1 : 0);
 }

@@ -23,23 +23,14 @@ internal readonly record struct DeletedEntry(KeyName Tag, int Epoch, long Revisi
 internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<DeletedEntry> Entries)
 {
     /// <summary>Returns null if the request is malformed, or exceeds a limit.</summary>
-    public static DeleteBatch? Read(ReadOnlyMemory<byte> request)
+    public static DeleteBatch? Read(ReadOnlyMemory<byte> request) => PackedReader.TryParse<DeleteBatch>(request, static (ref reader) =>
     {
-        try
-        {
-            var reader = new PackedReader(default, request.Span);
-            var prefix = reader.Text();
-            var id = reader.Name(request);
-            List<DeletedEntry> entries = [];
-            while (!reader.IsAtEnd && entries.Count < AppendBatch.MaxKeys) entries.Add(ReadEntry(ref reader, request));
-            var isValid = entries.TrueForAll(entry => (entry.Tag.Span.IsEmpty || entry.Tag.IsValid) && entry.Revision > 0);
-            return isValid && reader.IsAtEnd && PersistenceKeys.IsName(prefix) ? new(new(prefix), id, entries) : null;
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
+        var batch = new DeleteBatch(reader.Keys(), reader.Name(), []);
+        while (!reader.IsAtEnd && batch.Entries.Count < AppendBatch.MaxKeys)
+            batch.Entries.Add(
+                new(Tag: new(reader.Memory()), Epoch: (int)reader.Number(), Revision: reader.Number(), LastSequenceNr: reader.Number()));
+        return batch.Entries.TrueForAll(entry => (entry.Tag.Span.IsEmpty || entry.Tag.IsValid) && entry.Revision > 0) ? batch : null;
+    });
 
     public PackedWriter Encode()
     {
@@ -52,7 +43,4 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
     /// <summary>Returns the key that an entry has if it is not shared.</summary>
     public byte[] GetKey(DeletedEntry entry) =>
         [.. Keys.WriteIndexKey(stackalloc byte[PersistenceKeys.MaxKeyBytes], entry.Tag, entry.Epoch, Id, entry.LastSequenceNr)];
-
-    private static DeletedEntry ReadEntry(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
-        new(Tag: new(reader.Bytes(request)), Epoch: (int)reader.Number(), Revision: reader.Number(), LastSequenceNr: reader.Number());
 }

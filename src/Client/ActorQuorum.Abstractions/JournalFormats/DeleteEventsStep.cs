@@ -50,12 +50,12 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
     /// </summary>
     public RecordTrim? Trim { get; init; }
 
-    public static DeleteEventsStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request, string prefix)
+    public static DeleteEventsStep Read(ref PackedReader reader, string prefix)
     {
-        var delete = new DeleteEventsStep(reader.Name(request), reader.Number(), reader.Number()) { Writer = reader.Fingerprint() };
+        var delete = new DeleteEventsStep(reader.Name(), reader.Number(), reader.Number()) { Writer = reader.Fingerprint() };
         var flags = reader.Number();
-        var batch = reader.Bytes(request);
-        var trim = reader.Bytes(request);
+        var batch = reader.Memory();
+        var trim = reader.Memory();
         delete = delete with
         {
             RequiresOwnership = (flags & OwnerFlag) != 0,

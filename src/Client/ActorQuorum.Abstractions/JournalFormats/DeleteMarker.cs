@@ -19,22 +19,8 @@ namespace ActorQuorum.JournalFormats;
 internal sealed record DeleteMarker(PersistenceKeys Keys, KeyName Id, long Cluster, long Revision)
 {
     /// <summary>Returns null if the request is malformed.</summary>
-    public static DeleteMarker? Read(ReadOnlyMemory<byte> request)
-    {
-        try
-        {
-            var reader = new PackedReader(default, request.Span);
-            var prefix = reader.Text();
-            var id = reader.Name(request);
-            var cluster = reader.Number();
-            var revision = reader.Number();
-            return reader.IsAtEnd && PersistenceKeys.IsName(prefix) ? new(new(prefix), id, cluster, revision) : null;
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
+    public static DeleteMarker? Read(ReadOnlyMemory<byte> request) => PackedReader.TryParse<DeleteMarker>(
+        request, static (ref reader) => new(reader.Keys(), reader.Name(), reader.Number(), reader.Number()));
 
     public static (long Cluster, long Revision) Decode(KeyValue stored)
     {

@@ -57,41 +57,30 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     public long RaftId { get; private init; }
 
     /// <summary>Returns null if the request is malformed.</summary>
-    public static JournalChange? Read(ReadOnlyMemory<byte> request)
+    public static JournalChange? Read(ReadOnlyMemory<byte> request) => PackedReader.TryParse<JournalChange>(request, static (ref reader) =>
     {
-        try
-        {
-            var reader = new PackedReader(default, request.Span);
-            var raftId = reader.FixedNumber();
+        var raftId = reader.FixedNumber();
 
-            // StampAvailableBytes stores the limit as its bitwise complement, which is negative. Any other value means that there is no
-            // limit.
-            var availableBytes = reader.FixedNumber() is < 0 and var inverted ? ~inverted : long.MaxValue;
-            var prefix = reader.Text();
-            var shareId = reader.FixedNumber();
-            IJournalStep step = reader.Number() switch
-            {
-                StoreIdRecordStep.Kind => StoreIdRecordStep.Read(ref reader, request),
-                DeleteEventsStep.Kind => DeleteEventsStep.Read(ref reader, request, prefix),
-                ReleaseDependenciesStep.Kind => ReleaseDependenciesStep.Read(ref reader, request),
-                BeginErasureStep.Kind => BeginErasureStep.Read(ref reader, request),
-                SettleSlicesStep.Kind => SettleSlicesStep.Read(ref reader),
-                DetachRestoredClusterStep.Kind => DetachRestoredClusterStep.Read(ref reader),
-                UpdateSlotStep.Kind => UpdateSlotStep.Read(ref reader, request),
-                ReleaseRetainedEventsStep.Kind => ReleaseRetainedEventsStep.Read(ref reader, request),
-                AnnounceErasureStep.Kind => AnnounceErasureStep.Read(ref reader, request),
-                AwaitRepairStep.Kind => AwaitRepairStep.Read(ref reader, request),
-                _ => throw reader.Corrupt(),
-            };
-            return reader.IsAtEnd && PersistenceKeys.IsName(prefix)
-                ? new(new(prefix), shareId, step) { RaftId = raftId, AvailableBytes = availableBytes }
-                : null;
-        }
-        catch (InvalidDataException)
+        // StampAvailableBytes stores the limit as its bitwise complement, which is negative. Any other value means that there is no limit.
+        var availableBytes = reader.FixedNumber() is < 0 and var inverted ? ~inverted : long.MaxValue;
+        var keys = reader.Keys();
+        var shareId = reader.FixedNumber();
+        IJournalStep step = reader.Number() switch
         {
-            return null;
-        }
-    }
+            StoreIdRecordStep.Kind => StoreIdRecordStep.Read(ref reader),
+            DeleteEventsStep.Kind => DeleteEventsStep.Read(ref reader, keys.Prefix),
+            ReleaseDependenciesStep.Kind => ReleaseDependenciesStep.Read(ref reader),
+            BeginErasureStep.Kind => BeginErasureStep.Read(ref reader),
+            SettleSlicesStep.Kind => SettleSlicesStep.Read(ref reader),
+            DetachRestoredClusterStep.Kind => DetachRestoredClusterStep.Read(ref reader),
+            UpdateSlotStep.Kind => UpdateSlotStep.Read(ref reader),
+            ReleaseRetainedEventsStep.Kind => ReleaseRetainedEventsStep.Read(ref reader),
+            AnnounceErasureStep.Kind => AnnounceErasureStep.Read(ref reader),
+            AwaitRepairStep.Kind => AwaitRepairStep.Read(ref reader),
+            _ => throw reader.Corrupt(),
+        };
+        return new(keys, shareId, step) { RaftId = raftId, AvailableBytes = availableBytes };
+    });
 
     /// <summary>
     /// Returns a copy of a command with <see cref="AvailableBytes"/> filled in. The request's second field normally holds the leader's

@@ -19,21 +19,11 @@ internal sealed record JournalPurge(PersistenceKeys Keys, long Revision)
     public ReadOnlyMemory<byte> Report { get; private init; }
 
     /// <summary>Returns null if the request is malformed.</summary>
-    public static JournalPurge? Read(ReadOnlyMemory<byte> request)
+    public static JournalPurge? Read(ReadOnlyMemory<byte> request) => PackedReader.TryParse<JournalPurge>(request, static (ref reader) =>
     {
-        try
-        {
-            var reader = new PackedReader(default, request.Span);
-            var prefix = reader.Text();
-            var revision = reader.Number();
-            var report = request[^reader.Rest.Length..];
-            return PersistenceKeys.IsName(prefix) && revision >= 0 ? new(new(prefix), revision) { Report = report } : null;
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
+        var purge = new JournalPurge(reader.Keys(), reader.Number()) { Report = reader.Memory(reader.Rest.Length) };
+        return purge.Revision >= 0 ? purge : null;
+    });
 
     /// <summary>Returns a copy of a command with the leader's report.</summary>
     public static ReadOnlyMemory<byte> AddReport(ReadOnlyMemory<byte> command, IEnumerable<string> unfinished)

@@ -41,27 +41,16 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
     public long RaftId { get; private init; }
 
     /// <summary>Returns null if the request is malformed.</summary>
-    public static MapChange? Read(ReadOnlyMemory<byte> request)
+    public static MapChange? Read(ReadOnlyMemory<byte> request) => PackedReader.TryParse<MapChange>(request, static (ref reader) =>
     {
-        try
-        {
-            var reader = new PackedReader(default, request.Span);
-
-            // The leader fills in the first two fields: its cluster ID, and its time, which this command ignores.
-            var raftId = reader.FixedNumber();
-            reader.FixedNumber();
-            var prefix = reader.Text();
-            var step = (MapStep)reader.Number();
-            var id = reader.FixedNumber();
-            var map = JournalMap.Decode(default, reader.Bytes());
-            var isValid = reader.IsAtEnd && Enum.IsDefined(step) && PersistenceKeys.IsName(prefix);
-            return isValid ? new(new(prefix), step, id, map) { RaftId = raftId } : null;
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
+        // The leader fills in the first two fields: its cluster ID, and its time, which this command ignores.
+        var raftId = reader.FixedNumber();
+        reader.FixedNumber();
+        var keys = reader.Keys();
+        var step = (MapStep)reader.Number();
+        if (!Enum.IsDefined(step)) return null;
+        return new(keys, step, reader.FixedNumber(), JournalMap.Decode(default, reader.Bytes())) { RaftId = raftId };
+    });
 
     public PackedWriter Encode() =>
         new PackedWriter().FixedNumber(0).FixedNumber(0).Text(Keys.Prefix).Number((int)Step).FixedNumber(Id).Bytes(Map.Encode());

@@ -11,6 +11,7 @@ namespace ActorQuorum.JournalFormats;
 internal ref struct PackedReader
 {
     private readonly ReadOnlySpan<byte> _key;
+    private ReadOnlyMemory<byte> _memory;
     private ReadOnlySpan<byte> _rest;
 
     public PackedReader(KeyValue entry)
@@ -26,9 +27,31 @@ internal ref struct PackedReader
         if (format != expectedFormat) throw Invalid($"has the unknown format {format}: upgrade ActorQuorum");
     }
 
+    public delegate T? Parser<T>(ref PackedReader reader);
+
     public readonly bool IsAtEnd => _rest.IsEmpty;
 
     public readonly ReadOnlySpan<byte> Rest => _rest;
+
+    /// <summary>Creates a reader that also supports <see cref="Memory()"/> and <see cref="Name"/>, which slice the value.</summary>
+    public static PackedReader FromMemory(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, byte expectedFormat) =>
+        new(key, value.Span, expectedFormat) { _memory = value };
+
+    /// <summary>Parses a command's request. Returns null if the request is malformed, or has bytes that the parser leaves unread.</summary>
+    public static T? TryParse<T>(ReadOnlyMemory<byte> request, Parser<T> parse)
+        where T : class
+    {
+        try
+        {
+            var reader = FromMemory(key: default, request, PackedWriter.Format);
+            var parsed = parse(ref reader);
+            return reader.IsAtEnd ? parsed : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
 
     public long Number()
     {
@@ -52,19 +75,26 @@ internal ref struct PackedReader
 
     public ReadOnlySpan<byte> Bytes() => Take(Count());
 
-    /// <summary>
-    /// Reads length-prefixed bytes without copying them. <paramref name="value"/> must be the memory that this reader was created over.
-    /// </summary>
-    public ReadOnlyMemory<byte> Bytes(ReadOnlyMemory<byte> value)
+    /// <summary>Reads length-prefixed bytes without copying them. The reader must come from <see cref="FromMemory"/>.</summary>
+    public ReadOnlyMemory<byte> Memory() => Memory(Count());
+
+    public ReadOnlyMemory<byte> Memory(int length)
     {
-        var length = Bytes().Length;
-        return value.Slice(value.Length - _rest.Length - length, length);
+        Take(length);
+        return _memory.Slice(_memory.Length - _rest.Length - length, length);
     }
 
     /// <summary>Reads a persistence ID or tag in the form that it has in keys.</summary>
-    public KeyName Name(ReadOnlyMemory<byte> value) => new KeyName(Bytes(value)) is { IsValid: true } name ? name : throw Corrupt();
+    public KeyName Name() => new KeyName(Memory()) is { IsValid: true } name ? name : throw Corrupt();
 
     public string Text() => PackedText.Decode(Bytes());
+
+    /// <summary>Reads a journal's key prefix.</summary>
+    public PersistenceKeys Keys()
+    {
+        var prefix = Text();
+        return PersistenceKeys.IsName(prefix) ? new(prefix) : throw Corrupt();
+    }
 
     public Guid Id() => Bytes() is { Length: 16 } bytes ? new(bytes, bigEndian: true) : throw Corrupt();
 

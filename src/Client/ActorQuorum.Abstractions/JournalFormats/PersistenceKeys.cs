@@ -111,8 +111,6 @@ internal sealed class PersistenceKeys
 
     public static int GetEpoch(ByteString index, ByteString key) => BinaryPrimitives.ReadInt32BigEndian(key.Span[index.Length..]);
 
-    public static KeyName GetId(ByteString index, ByteString key) => KeyName.FromKey(key.Span[(index.Length + sizeof(int))..^sizeof(long)]);
-
     public ByteString Head(KeyName id) => Key('h', id.Span);
 
     /// <summary>The key of a persistence ID in the list of persistence IDs.</summary>

@@ -17,22 +17,11 @@ namespace ActorQuorum.JournalFormats;
 internal sealed record RecordTrim(PersistenceKeys Keys, KeyName Id, long LastSequenceNr, long ToSequenceNr)
 {
     /// <summary>Returns null if the request is malformed.</summary>
-    public static RecordTrim? Read(ReadOnlyMemory<byte> request)
+    public static RecordTrim? Read(ReadOnlyMemory<byte> request) => PackedReader.TryParse<RecordTrim>(request, static (ref reader) =>
     {
-        try
-        {
-            var reader = new PackedReader(default, request.Span);
-            var prefix = reader.Text();
-            var id = reader.Name(request);
-            var last = reader.Number();
-            var to = reader.Number();
-            return reader.IsAtEnd && to < last && PersistenceKeys.IsName(prefix) ? new(new(prefix), id, last, to) : null;
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
+        var trim = new RecordTrim(reader.Keys(), reader.Name(), reader.Number(), reader.Number());
+        return trim.ToSequenceNr < trim.LastSequenceNr ? trim : null;
+    });
 
     public PackedWriter Encode() => new PackedWriter().Text(Keys.Prefix).Bytes(Id.Span).Number(LastSequenceNr).Number(ToSequenceNr);
 

@@ -25,8 +25,7 @@ internal sealed record ReleaseDependenciesStep(KeyName Id, long CreatedAt) : IJo
     /// <summary>A bit mask of the earlier clusters whose snapshots have been deleted.</summary>
     public long EmptiedClusters { get; init; }
 
-    public static ReleaseDependenciesStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
-        new(reader.Name(request), reader.Number())
+    public static ReleaseDependenciesStep Read(ref PackedReader reader) => new(reader.Name(), reader.Number())
     {
         SnapshotUnneededAt = reader.Number(), HasNoEarlierEvents = reader.Number() != 0, EmptiedClusters = reader.Number(),
     };

@@ -17,11 +17,11 @@ internal sealed record ReleaseRetainedEventsStep(KeyName Name, long ModifiedAt, 
     public const int Kind = 7;
     public const int MaxRecords = 128;
 
-    public static ReleaseRetainedEventsStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request)
+    public static ReleaseRetainedEventsStep Read(ref PackedReader reader)
     {
-        var release = new ReleaseRetainedEventsStep(reader.Name(request), reader.Number(), []);
+        var release = new ReleaseRetainedEventsStep(reader.Name(), reader.Number(), []);
         while (!reader.IsAtEnd && release.Records.Count < MaxRecords)
-            release.Records.Add(new(reader.Name(request), reader.Number(), reader.Number(), Revision: 0));
+            release.Records.Add(new(reader.Name(), reader.Number(), reader.Number(), Revision: 0));
         return release;
     }
 

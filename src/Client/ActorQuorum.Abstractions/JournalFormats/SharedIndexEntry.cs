@@ -62,11 +62,11 @@ internal static class SharedIndexEntry
 
     public static List<IndexEntry> Decode(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, int epoch, long revision)
     {
-        var reader = new PackedReader(key, value.Span, Format);
+        var reader = PackedReader.FromMemory(key, value, Format);
         List<IndexEntry> entries = [];
         while (!reader.IsAtEnd && entries.Count < MaxEntries)
         {
-            var id = reader.Name(value);
+            var id = reader.Name();
             var lastSequenceNr = reader.Number();
             var lastOffset = Epoch.GetOffsetBefore(epoch) | (uint)reader.Number();
             entries.Add(new(id, lastSequenceNr, lastOffset, revision));
@@ -92,9 +92,8 @@ internal static class SharedIndexEntry
     {
         var key = stored.Key;
         var epoch = PersistenceKeys.GetEpoch(index, key);
-        var revision = stored.CreateRevision;
         return key[index.Length + sizeof(int)] == SharedKeyTag
-            ? Decode(key.Span, stored.Value.Memory, epoch, revision)
-            : [new(PersistenceKeys.GetId(index, key), PersistenceKeys.GetSequenceNr(key), Epoch.GetLastOffset(epoch, stored), revision)];
+            ? Decode(key.Span, stored.Value.Memory, epoch, stored.CreateRevision)
+            : [ReadName(index, stored) with { LastOffset = Epoch.GetLastOffset(epoch, stored) }];
     }
 }

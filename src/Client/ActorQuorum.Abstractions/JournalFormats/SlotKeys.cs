@@ -25,9 +25,6 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
 
     public ByteString Counters => PersistenceKeys.After(Slot);
 
-    /// <summary>The prefix of the deleted records that the projection still needs.</summary>
-    public ByteString RetainedPrefix => Journal.Key(RetainedLetter, Name.Span);
-
     public static KeyInterval GetAll(PersistenceKeys journal) => journal.GetRange(Letter);
 
     /// <summary>

@@ -14,8 +14,8 @@ internal sealed record StoreIdRecordStep(string PersistenceId, KeyName Id, IdRec
 {
     public const int Kind = 0;
 
-    public static StoreIdRecordStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
-        new(reader.Text(), reader.Name(request), IdRecord.Decode(default, reader.Bytes(), createdAt: 0), reader.Number() != 0);
+    public static StoreIdRecordStep Read(ref PackedReader reader) =>
+        new(reader.Text(), reader.Name(), IdRecord.Decode(default, reader.Bytes(), createdAt: 0), reader.Number() != 0);
 
     public void WriteTo(PackedWriter request) =>
         request.Number(Kind).Text(PersistenceId).Bytes(Id.Span).Bytes(Record.Encode()).Number(IsImport ? 1 : 0);

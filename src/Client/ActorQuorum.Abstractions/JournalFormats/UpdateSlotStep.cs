@@ -13,9 +13,9 @@ internal sealed record UpdateSlotStep(KeyName Name, long ModifiedAt, ReadOnlyMem
 {
     public const int Kind = 6;
 
-    public static UpdateSlotStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request)
+    public static UpdateSlotStep Read(ref PackedReader reader)
     {
-        var change = new UpdateSlotStep(reader.Name(request), reader.Number(), reader.Bytes(request));
+        var change = new UpdateSlotStep(reader.Name(), reader.Number(), reader.Memory());
         return change.Value.Length <= ProjectionSlot.MaxValueBytes ? change : throw reader.Corrupt();
     }
 

@@ -54,7 +54,7 @@ internal sealed class RetainedEventProperties(Random random)
     {
         var stored = await ProjectionRegistration.ReadAsync(Part, $"view{tag}", default);
         var (copies, _) = await Part.Store.RangeAsync(
-            PersistenceKeys.WithPrefix(stored.Keys.RetainedPrefix).ToRequest(0), default);
+            stored.Keys.Journal.GetRange(SlotKeys.RetainedLetter, stored.Keys.Name.Span).ToRequest(0), default);
         var (notices, _) = await Part.Store.RangeAsync(
             PersistenceKeys.WithPrefix(Part.Keys.Key(SlotKeys.NoticeLetter, stored.Keys.Name.Span)).ToRequest(0), default);
         stored.Counters.KeptBytes.ShouldBe(copies.Kvs.Concat(notices.Kvs).Sum(copy => 256L + copy.Value.Length));

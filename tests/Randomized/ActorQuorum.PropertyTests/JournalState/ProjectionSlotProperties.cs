@@ -67,7 +67,7 @@ internal sealed class ProjectionSlotProperties(Random random)
 
     private void Compare(Projection projection)
     {
-        var kept = _journal.List(projection.Keys.RetainedPrefix)
+        var kept = _journal.List(projection.Keys.Journal.Key(SlotKeys.RetainedLetter, projection.Keys.Name.Span))
             .Select(copy => (projection.Keys.ParseRetainedKey(copy.Key).LastOffset, copy.Value));
         Invariants.RequireEqual(
             "a slot has one copy of each deleted record that it needs and has space for",
