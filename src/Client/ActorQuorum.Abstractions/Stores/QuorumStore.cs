@@ -25,7 +25,6 @@ public sealed class QuorumStore
     private static readonly JsonSerializerOptions s_defaultJson =
         new() { PropertyNameCaseInsensitive = true, RespectRequiredConstructorParameters = true };
 
-    private readonly IStoreGateway _gateway;
     private ImmutableArray<PendingWriteReadDetector> _readObservers = [];
 
     /// <summary>Initializes a new instance that uses a node in this process.</summary>
@@ -35,10 +34,10 @@ public sealed class QuorumStore
     {
     }
 
-    internal QuorumStore(IStoreGateway gateway) => _gateway = gateway;
+    internal QuorumStore(IStoreGateway gateway) => Gateway = gateway;
 
     /// <summary>The leases of the same cluster.</summary>
-    public QuorumLeases Leases => field ??= new(_gateway) { Caller = Caller };
+    public QuorumLeases Leases => field ??= new(Gateway) { Caller = Caller };
 
     /// <summary>The caller whose permissions are checked.</summary>
     internal Caller Caller { get; init; } = Caller.Process;
@@ -54,9 +53,9 @@ public sealed class QuorumStore
     internal bool HasIdempotencyKey => IdempotencyKey is not null;
 
     /// <inheritdoc cref="IStoreGateway.Term"/>
-    internal long Term => _gateway.Term;
+    internal long Term => Gateway.Term;
 
-    internal IStoreGateway Gateway => _gateway;
+    internal IStoreGateway Gateway { get; }
 
     internal ref ImmutableArray<PendingWriteReadDetector> ReadObservers => ref _readObservers;
 
@@ -78,7 +77,7 @@ public sealed class QuorumStore
         ArgumentNullException.ThrowIfNull(key);
         var bytes = new byte[WriteEnvelope.MaxKeyBytes];
         return Utf8.FromUtf16(key, bytes, out _, out var length, replaceInvalidSequences: false) == OperationStatus.Done && length > 0
-            ? new(_gateway) { Caller = Caller, IdempotencyKey = bytes[..length] }
+            ? new(Gateway) { Caller = Caller, IdempotencyKey = bytes[..length] }
             : throw new ArgumentException(
                 $"An idempotency key must be valid Unicode of 1 to {WriteEnvelope.MaxKeyBytes} bytes in UTF-8. Hash a longer one.",
                 nameof(key));
@@ -328,10 +327,10 @@ public sealed class QuorumStore
     }
 
     internal Task<CommandResult> SendAsync(CommandKind kind, ReadOnlySpan<byte> request, CancellationToken cancellationToken) =>
-        _gateway.ProposeAsync(new(kind, request) { Caller = Caller }, cancellationToken);
+        Gateway.ProposeAsync(new(kind, request) { Caller = Caller }, cancellationToken);
 
     /// <summary>Returns a store for the same caller whose requests pass through a decorator of this store's gateway.</summary>
-    internal QuorumStore WithGatewayDecorator(Func<IStoreGateway, IStoreGateway> wrap) => new(wrap(_gateway)) { Caller = Caller };
+    internal QuorumStore WithGatewayDecorator(Func<IStoreGateway, IStoreGateway> wrap) => new(wrap(Gateway)) { Caller = Caller };
 
     internal Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
         ReadAsync(request, Consistency.Linearizable, cancellationToken);
@@ -341,7 +340,7 @@ public sealed class QuorumStore
         RangeRequest request, CancellationToken cancellationToken)
     {
         // etcd 3.7 omits the leases from a keys-only read. Only ActorQuorum reauthorizes watches, so every etcd is asked for the values.
-        request.KeysOnly = _gateway.ReauthorizesWatches;
+        request.KeysOnly = Gateway.ReauthorizesWatches;
         return RangeAsync(request, cancellationToken);
     }
 
@@ -398,7 +397,7 @@ public sealed class QuorumStore
     }
 
     internal IAsyncEnumerable<StoreChanges> WatchAsync(StoreWatchRequest watch, CancellationToken cancellationToken) =>
-        _gateway.WatchAsync(watch, cancellationToken);
+        Gateway.WatchAsync(watch, cancellationToken);
 
     /// <exception cref="QuorumException">The store rejected the request.</exception>
     internal static CommandResult EnsureSuccess(CommandResult result) => result switch
@@ -423,12 +422,12 @@ public sealed class QuorumStore
     {
         PendingWriteReadDetector.OnRead(this, request);
         request.Serializable = consistency == Consistency.Serializable;
-        return _gateway.QueryAsync(new(CommandKind.Range, request) { Caller = Caller }, consistency, cancellationToken);
+        return Gateway.QueryAsync(new(CommandKind.Range, request) { Caller = Caller }, consistency, cancellationToken);
     }
 
     private async Task<CommandResult> WriteAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
         EnsureSuccess(await ProposeAsync(kind, request, cancellationToken).AnyContext());
 
     private Task<CommandResult> ProposeAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
-        _gateway.ProposeAsync(new(kind, request) { Caller = Caller, IdempotencyKey = IdempotencyKey }, cancellationToken);
+        Gateway.ProposeAsync(new(kind, request) { Caller = Caller, IdempotencyKey = IdempotencyKey }, cancellationToken);
 }

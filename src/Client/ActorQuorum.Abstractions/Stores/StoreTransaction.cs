@@ -35,8 +35,10 @@ public sealed class StoreTransaction
     /// <summary>Requires that a key exists.</summary>
     /// <param name="key">The key.</param>
     /// <returns>This transaction.</returns>
-    public StoreTransaction WhenPresent(Bytes key) =>
-        When(key, new() { Target = Compare.Types.CompareTarget.Create, CreateRevision = 0, Result = Compare.Types.CompareResult.NotEqual });
+    public StoreTransaction WhenPresent(Bytes key) => When(new(new Compare
+    {
+        Key = Copy(key), Target = Compare.Types.CompareTarget.Create, CreateRevision = 0, Result = Compare.Types.CompareResult.NotEqual,
+    }));
 
     /// <summary>Requires that a key does not exist.</summary>
     /// <param name="key">The key.</param>
@@ -48,7 +50,7 @@ public sealed class StoreTransaction
     /// <param name="value">The value.</param>
     /// <returns>This transaction.</returns>
     public StoreTransaction WhenValue(Bytes key, Bytes value) =>
-        When(key, new() { Target = Compare.Types.CompareTarget.Value, Value = Copy(value) });
+        When(new(new Compare { Key = Copy(key), Target = Compare.Types.CompareTarget.Value, Value = Copy(value) }));
 
     /// <summary>Requires that a key has not changed since it was read.</summary>
     /// <param name="key">The key.</param>
@@ -97,11 +99,4 @@ public sealed class StoreTransaction
     }
 
     private static ByteString Copy(Bytes bytes) => ByteString.CopyFrom(bytes.Span);
-
-    private StoreTransaction When(Bytes key, Compare condition)
-    {
-        condition.Key = Copy(key);
-        Request.Compare.Add(condition);
-        return this;
-    }
 }

@@ -123,7 +123,7 @@ internal sealed class ReloadedFiles<T>(string[] paths, Func<T> read, Action<Exce
                 using var opened = File.OpenHandle(path);
                 return new(File.GetLastWriteTimeUtc(opened), RandomAccess.GetLength(opened));
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException or ArgumentException)
+            catch (Exception e) when (CertificateFile.IsUnreadable(e))
             {
                 return default;
             }

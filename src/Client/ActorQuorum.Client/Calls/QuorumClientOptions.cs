@@ -61,11 +61,13 @@ public sealed record QuorumClientOptions
     [SuppressMessage("Style", "IDE0051", Justification = "The generated ToString calls it.")]
     private bool PrintMembers(StringBuilder builder)
     {
-        builder.Append(CultureInfo.InvariantCulture, $"Endpoints = {string.Join(',', Endpoints.Select(EndpointAddress.HideSecrets))}")
-            .Append(CultureInfo.InvariantCulture, $", User = {User}, Password = {(Password is null ? "" : "***")}")
-            .Append(CultureInfo.InvariantCulture, $", AuthorityFile = {AuthorityFile}, CertificateFile = {CertificateFile}")
-            .Append(CultureInfo.InvariantCulture, $", KeyFile = {KeyFile}, RequestTimeout = {RequestTimeout}")
-            .Append(CultureInfo.InvariantCulture, $", PrefersLeader = {PrefersLeader}");
+        builder.Append(
+            CultureInfo.InvariantCulture,
+            $"Endpoints = {string.Join(',', Endpoints.Select(EndpointAddress.HideSecrets))}"
+            + $", User = {User}, Password = {(Password is null ? "" : "***")}"
+            + $", AuthorityFile = {AuthorityFile}, CertificateFile = {CertificateFile}"
+            + $", KeyFile = {KeyFile}, RequestTimeout = {RequestTimeout}"
+            + $", PrefersLeader = {PrefersLeader}");
         return true;
     }
 }

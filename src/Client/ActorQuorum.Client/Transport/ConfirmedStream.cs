@@ -14,7 +14,7 @@ namespace ActorQuorum.Client.Transport;
 /// <param name="onRead">Called with the number of bytes of each read.</param>
 /// <param name="createRejection">Creates the exception for a rejected connection. It is thrown only if no request was sent.</param>
 internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int> onRead, Func<Exception?, IOException> createRejection)
-    : Stream
+    : SequentialStream
 {
     // RFC 9113 §4.1: a frame header starts with three bytes for the length and one for the type.
     private const int FrameHeaderBytes = 9;
@@ -36,16 +36,6 @@ internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int
 
     public override bool CanWrite => true;
 
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
-
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -65,10 +55,6 @@ internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

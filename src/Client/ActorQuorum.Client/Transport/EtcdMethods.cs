@@ -13,7 +13,6 @@ namespace ActorQuorum.Client.Transport;
 /// </summary>
 internal static class EtcdMethods
 {
-    private const string Package = "etcdserverpb.";
     private const string WritesService = "actorquorum.v1.Writes";
 
     private static readonly Method<ByteString, ByteString>?[] s_byKind = new Method<ByteString, ByteString>?[byte.MaxValue + 1];
@@ -28,33 +27,32 @@ internal static class EtcdMethods
         static context => UnsafeByteOperations.UnsafeWrap(context.PayloadAsNewBuffer()));
 
     public static Method<AuthenticateRequest, AuthenticateResponse> Authenticate { get; } =
-        Create(MethodType.Unary, "Auth", nameof(Authenticate), AuthenticateRequest.Parser, AuthenticateResponse.Parser);
+        Create(MethodType.Unary, "etcdserverpb.Auth", nameof(Authenticate), AuthenticateRequest.Parser, AuthenticateResponse.Parser);
 
     public static Method<StatusRequest, StatusResponse> Status { get; } =
-        Create(MethodType.Unary, "Maintenance", nameof(Status), StatusRequest.Parser, StatusResponse.Parser);
+        Create(MethodType.Unary, "etcdserverpb.Maintenance", nameof(Status), StatusRequest.Parser, StatusResponse.Parser);
 
     public static Method<MemberListRequest, MemberListResponse> MemberList { get; } =
-        Create(MethodType.Unary, "Cluster", nameof(MemberList), MemberListRequest.Parser, MemberListResponse.Parser);
+        Create(MethodType.Unary, "etcdserverpb.Cluster", nameof(MemberList), MemberListRequest.Parser, MemberListResponse.Parser);
 
-    public static Method<LeaseKeepAliveRequest, LeaseKeepAliveResponse> LeaseKeepAlive { get; } =
-        Create(MethodType.DuplexStreaming, "Lease", nameof(LeaseKeepAlive), LeaseKeepAliveRequest.Parser, LeaseKeepAliveResponse.Parser);
+    public static Method<LeaseKeepAliveRequest, LeaseKeepAliveResponse> LeaseKeepAlive { get; } = Create(
+        MethodType.DuplexStreaming, "etcdserverpb.Lease", nameof(LeaseKeepAlive),
+        LeaseKeepAliveRequest.Parser, LeaseKeepAliveResponse.Parser);
 
     public static Method<WatchRequest, WatchResponse> Watch { get; } =
-        Create(MethodType.DuplexStreaming, "Watch", nameof(Watch), WatchRequest.Parser, WatchResponse.Parser);
+        Create(MethodType.DuplexStreaming, "etcdserverpb.Watch", nameof(Watch), WatchRequest.Parser, WatchResponse.Parser);
 
     public static Method<RangeRequest, RangeResponse> Range { get; } =
-        Create(MethodType.Unary, "KV", nameof(Range), RangeRequest.Parser, RangeResponse.Parser);
+        Create(MethodType.Unary, "etcdserverpb.KV", nameof(Range), RangeRequest.Parser, RangeResponse.Parser);
 
     public static Method<PutRequest, PutResponse> Put { get; } =
-        Create(MethodType.Unary, "KV", nameof(Put), PutRequest.Parser, PutResponse.Parser);
+        Create(MethodType.Unary, "etcdserverpb.KV", nameof(Put), PutRequest.Parser, PutResponse.Parser);
 
-    public static Method<OpenSessionRequest, OpenSessionResponse> OpenSession { get; } = new(
-        MethodType.Unary, WritesService, nameof(OpenSession),
-        CreateMarshaller(OpenSessionRequest.Parser), CreateMarshaller(OpenSessionResponse.Parser));
+    public static Method<OpenSessionRequest, OpenSessionResponse> OpenSession { get; } =
+        Create(MethodType.Unary, WritesService, nameof(OpenSession), OpenSessionRequest.Parser, OpenSessionResponse.Parser);
 
-    public static Method<CallBatch, AnswerBatch> Exchange => field ??= new(
-        MethodType.DuplexStreaming, "actorquorum.v1.Calls", nameof(Exchange),
-        CreateMarshaller(CallBatch.Parser), CreateMarshaller(AnswerBatch.Parser));
+    public static Method<CallBatch, AnswerBatch> Exchange => field ??=
+        Create(MethodType.DuplexStreaming, "actorquorum.v1.Calls", nameof(Exchange), CallBatch.Parser, AnswerBatch.Parser);
 
     /// <summary>Returns the method that sends an encoded request of a kind, and leaves the response encoded.</summary>
     public static Method<ByteString, ByteString> For(CommandKind kind) => s_byKind[(int)kind] ??= kind switch
@@ -71,7 +69,7 @@ internal static class EtcdMethods
 
     /// <summary>Creates a method whose request and response are passed as raw bytes.</summary>
     public static Method<ByteString, ByteString> Encoded(string service, string name) =>
-        new(MethodType.Unary, Package + service, name, s_encoded, s_encoded);
+        new(MethodType.Unary, "etcdserverpb." + service, name, s_encoded, s_encoded);
 
     /// <summary>Renews a lease once, presenting etcd's keep-alive stream as a unary call.</summary>
     public static AsyncUnaryCall<LeaseKeepAliveResponse> KeepAlive(CallInvoker calls, long id, CallOptions options)
@@ -101,7 +99,7 @@ internal static class EtcdMethods
         MethodType type, string service, string name, MessageParser<TRequest> requests, MessageParser<TResponse> responses)
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> =>
-        new(type, Package + service, name, CreateMarshaller(requests), CreateMarshaller(responses));
+        new(type, service, name, CreateMarshaller(requests), CreateMarshaller(responses));
 
     /// <summary>
     /// Creates a journal method, which wraps the encoded command in a <see cref="JournalRequest"/> and leaves the response encoded.

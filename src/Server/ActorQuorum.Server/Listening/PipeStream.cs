@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Server.Listening;
 

@@ -1,4 +1,4 @@
-namespace ActorQuorum.Platform.Files;
+namespace ActorQuorum;
 
 /// <summary>The base class for streams that cannot seek, and therefore have neither a length nor a position.</summary>
 internal abstract class SequentialStream : Stream
