@@ -138,8 +138,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private static bool IsShort(IMethod method) =>
         method.Type == MethodType.Unary ? !SlowRequestLogger.IsBlockingCall(method.FullName) : method.FullName == CallService.Method;
 
-    private bool IsLongJsonCall(string path) => JsonGateway.Owns(path) && GatewayRoutes.Find(path) is { } name
-        && _services.Methods.TryFind(name, out var method) && (method.IsStream || SlowRequestLogger.IsBlockingCall(name));
+    private bool IsLongJsonCall(string path) =>
+        _services.Methods.Find(path) is { } method && (method.IsStream || SlowRequestLogger.IsBlockingCall(method.Name));
 
     private Task HandleLongCallAsync(HttpContext context, GrpcRoute? route) => route is null
         ? Calls.RunLongJsonCallAsync(context, () => HandleHttpAsync(context))

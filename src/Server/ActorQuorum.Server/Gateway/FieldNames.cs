@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text.Json;
 using Google.Protobuf.Reflection;
 
 namespace ActorQuorum.Server.Gateway;
@@ -11,15 +10,6 @@ namespace ActorQuorum.Server.Gateway;
 internal sealed class FieldNames(params FieldType[] types)
 {
     private readonly ConcurrentDictionary<MessageDescriptor, string[]> _names = new();
-
-    /// <summary>Whether the reader is positioned on a property with one of these names.</summary>
-    public static bool IsProperty(in Utf8JsonReader reader, string[] names)
-    {
-        foreach (var name in reader.TokenType == JsonTokenType.PropertyName ? names : [])
-            if (reader.ValueTextEquals(name))
-                return true;
-        return false;
-    }
 
     public string[] Of(MessageDescriptor message) =>
         _names.GetOrAdd(message, static (root, self) => [.. self.Find(root, []).Distinct()], this);

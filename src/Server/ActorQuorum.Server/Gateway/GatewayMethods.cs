@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Etcd.Wire;
@@ -21,6 +20,9 @@ internal delegate Task GatewayCall(IAsyncStreamReader<IMessage> requests, IServe
 /// <summary>A service method that the JSON gateway can invoke, with its schema and its metrics.</summary>
 internal sealed record GatewayMethod(MethodDescriptor Descriptor, GatewayCall CallAsync, MethodMetrics Metrics)
 {
+    /// <summary>The gRPC method's full name, such as <c>/etcdserverpb.KV/Put</c>.</summary>
+    public string Name => Metrics.Method.FullName;
+
     public bool IsStream => Descriptor.IsClientStreaming || Descriptor.IsServerStreaming;
 }
 
@@ -38,7 +40,8 @@ internal sealed class GatewayMethods(CallHandler calls) : ServiceBinderBase
 
     private readonly Dictionary<string, GatewayMethod> _methods = new(StringComparer.Ordinal);
 
-    public bool TryFind(string path, [NotNullWhen(true)] out GatewayMethod? method) => _methods.TryGetValue(path, out method);
+    /// <summary>Returns the method that the gateway serves at an HTTP path, or null if there is none.</summary>
+    public GatewayMethod? Find(string path) => GatewayRoutes.Find(path) is { } name ? _methods.GetValueOrDefault(name) : null;
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
@@ -106,11 +109,7 @@ internal sealed class GatewayMethods(CallHandler calls) : ServiceBinderBase
         : IServerStreamWriter<TResponse>
         where TResponse : class
     {
-        public WriteOptions? WriteOptions
-        {
-            get => inner.WriteOptions;
-            set => inner.WriteOptions = value;
-        }
+        public WriteOptions? WriteOptions { get; set; }
 
         public Task WriteAsync(TResponse message) => inner.WriteAsync(Convert(message, method));
     }

@@ -61,25 +61,20 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
     {
         var length = FindDocumentLength(read.Buffer, read.IsCompleted);
         if ((length > 0 ? length : read.Buffer.Length) > limitBytes)
+            throw ErrorTable.Failure(StatusCode.ResourceExhausted, $"the JSON exceeds {limitBytes} bytes; send less data, or use gRPC");
+
+        if (read.Buffer.Length > _reservedBytes)
         {
-            var detail = $"actorquorum: the JSON exceeds {limitBytes} bytes; send less data, or use gRPC";
-            throw new Status(StatusCode.ResourceExhausted, detail).ToException();
+            if (!budget.TryReserve(read.Buffer.Length - _reservedBytes)) throw ErrorTable.TooManyRequests.ToException();
+            _reservedBytes = read.Buffer.Length;
         }
 
-        if (read.Buffer.Length > _reservedBytes && !TryReserve(read.Buffer.Length)) throw ErrorTable.TooManyRequests.ToException();
         if (length == 0) return null;
         var document = read.Buffer.Slice(0, length);
         Current = GatewayJson.Read(document.ToArray(), type, budget);
         Metrics?.RecordReceived(Current.CalculateSize());
         Dispose();
         return document.End;
-    }
-
-    private bool TryReserve(long sizeBytes)
-    {
-        if (!budget.TryReserve(sizeBytes - _reservedBytes)) return false;
-        _reservedBytes = sizeBytes;
-        return true;
     }
 
     /// <summary>Returns the length of the first document; zero if it is not complete.</summary>

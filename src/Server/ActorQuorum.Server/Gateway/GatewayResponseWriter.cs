@@ -1,5 +1,5 @@
-using System.Buffers;
-using System.Text.Json;
+using System.Text;
+using System.Text.Json.Nodes;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Calls;
@@ -52,23 +52,16 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
             response.StatusCode = httpStatus;
         }
 
-        var line = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(line, HttpReply.JsonOptions))
+        var fields = new JsonObject
         {
-            writer.WriteStartObject();
-            writer.WriteStartObject("error");
-            writer.WriteNumber("code", (int)error.StatusCode);
-            writer.WriteNumber("grpc_code", (int)error.StatusCode);
-            writer.WriteNumber("http_code", httpStatus);
-            writer.WriteString("message", error.Detail);
-            writer.WriteString("http_status", ReasonPhrases.GetReasonPhrase(httpStatus));
-            if (reason is not null) writer.WriteString("reason", reason);
-            writer.WriteEndObject();
-            writer.WriteEndObject();
-        }
-
-        line.Write("\n"u8);
-        await WriteAsync(line.WrittenMemory);
+            ["code"] = (int)error.StatusCode,
+            ["grpc_code"] = (int)error.StatusCode,
+            ["http_code"] = httpStatus,
+            ["message"] = error.Detail,
+            ["http_status"] = ReasonPhrases.GetReasonPhrase(httpStatus),
+        };
+        if (reason is not null) fields["reason"] = reason;
+        await WriteAsync(Encoding.UTF8.GetBytes(new JsonObject { ["error"] = fields }.ToJsonString(HttpReply.JsonOptions) + "\n"));
     }
 
     public async Task CompleteAsync()

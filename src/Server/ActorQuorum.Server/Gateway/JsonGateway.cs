@@ -37,7 +37,7 @@ internal sealed class JsonGateway(
 
     public async Task RespondAsync(HttpContext context)
     {
-        if (GatewayRoutes.Find(context.Request.Path.Value!) is not { } path || !methods.TryFind(path, out var method))
+        if (methods.Find(context.Request.Path.Value!) is not { } method)
         {
             await HttpReply.NotFound(isGatewayPath: true).SendAsync(context);
             return;
@@ -54,7 +54,7 @@ internal sealed class JsonGateway(
         instruments.RecordStart(method.Metrics);
         try
         {
-            code = await CallAsync(context, path, method);
+            code = await CallAsync(context, method);
         }
         catch (Exception error) when (error.IsClientDisconnect(context))
         {
@@ -62,12 +62,12 @@ internal sealed class JsonGateway(
         }
         finally
         {
-            instruments.RecordCall(ServerInstruments.Json, path, code, startedAt, method.IsStream);
-            if (!method.IsStream) node.SlowRequests.OnEnd(path, HttpCall.Of(context), code, startedAt);
+            instruments.RecordCall(ServerInstruments.Json, method.Name, code, startedAt, method.IsStream);
+            if (!method.IsStream) node.SlowRequests.OnEnd(method.Name, HttpCall.Of(context), code, startedAt);
         }
     }
 
-    private async Task<StatusCode> CallAsync(HttpContext context, string path, GatewayMethod method)
+    private async Task<StatusCode> CallAsync(HttpContext context, GatewayMethod method)
     {
         var header = context.Request.Headers["grpc-timeout"];
         var timeout = Timeout.InfiniteTimeSpan;
@@ -86,17 +86,17 @@ internal sealed class JsonGateway(
         using var memory = method.IsStream ? node.Streams.TryOpen(HttpCall.Of(context))
             : budget.TryReserve(MemoryBudget.CallBytes) ? new MemoryReservation(budget, MemoryBudget.CallBytes)
             : null;
-        return await (memory is null ? FailAsync(context, ErrorTable.TooManyRequests) : CallAsync(context, path, method, timeout));
+        return await (memory is null ? FailAsync(context, ErrorTable.TooManyRequests) : CallAsync(context, method, timeout));
     }
 
-    private async Task<StatusCode> CallAsync(HttpContext context, string path, GatewayMethod method, TimeSpan timeout)
+    private async Task<StatusCode> CallAsync(HttpContext context, GatewayMethod method, TimeSpan timeout)
     {
         var call = HttpCall.Of(context);
         await using var supervision = method.IsStream ? node.Leader.Supervise(call) : null;
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         cancellation.CancelAfter(timeout);
         var deadline = timeout == Timeout.InfiniteTimeSpan ? DateTime.MaxValue : DateTime.UtcNow + timeout;
-        call.Begin(path, deadline, cancellation.Token).IsJson = true;
+        call.Begin(method.Name, deadline, cancellation.Token).IsJson = true;
         return method.IsStream ? await StreamAsync(context, method, call) : await CallAsync(context, method, call);
     }
 
@@ -247,8 +247,6 @@ internal sealed class JsonGateway(
     private sealed class UnaryExchange(ClientCall call, MethodMetrics metrics)
         : IAsyncStreamReader<IMessage>, IServerStreamWriter<IMessage>
     {
-        private bool _isRead;
-
         public IMessage? Response { get; private set; }
 
         /// <summary>The protobuf-encoded remainder of a large response, whose fields follow those of <see cref="Response"/>.</summary>
@@ -258,12 +256,8 @@ internal sealed class JsonGateway(
 
         public WriteOptions? WriteOptions { get; set; }
 
-        public Task<bool> MoveNext(CancellationToken cancellationToken)
-        {
-            var hasNext = !_isRead;
-            _isRead = true;
-            return Task.FromResult(hasNext);
-        }
+        /// <summary>The request has already been read, and a unary method asks for it only once.</summary>
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => Task.FromResult(true);
 
         public Task WriteAsync(IMessage message)
         {

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
 
@@ -20,33 +19,12 @@ internal static class LargeIntegerQuoter
     /// </summary>
     public static ReadOnlySpan<byte> Quote(ReadOnlySpan<byte> json, MessageDescriptor type)
     {
-        var names = s_names.Of(type);
-        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = 512 });
-        ArrayBufferWriter<byte>? output = null;
-        var copied = 0;
-        try
-        {
-            while (reader.Read())
-            {
-                if (!FieldNames.IsProperty(reader, names) || !reader.Read() || reader.TokenType != JsonTokenType.Number) continue;
-                if (reader.ValueSpan.Length <= MaxExactDigits || reader.ValueSpan.ContainsAny(".eE"u8)) continue;
-
-                // Quotes add two bytes to a number of at least 16, so the text grows by at most an eighth.
-                output ??= new(json.Length + (json.Length / 8));
-                output.Write(json[copied..(int)reader.TokenStartIndex]);
-                output.Write("\""u8);
-                output.Write(reader.ValueSpan);
-                output.Write("\""u8);
-                copied = (int)reader.BytesConsumed;
-            }
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            // The JSON is malformed, which the protobuf parser will report.
-        }
-
-        if (output is null) return json;
-        output.Write(json[copied..]);
-        return output.WrittenSpan;
+        // Quotes add two bytes to a number of at least 16, so the text grows by at most an eighth.
+        return JsonRewriter.Rewrite(json, s_names.Of(type), capacity: json.Length + (json.Length / 8), FindLargeInteger);
     }
+
+    private static byte[]? FindLargeInteger(Utf8JsonReader reader) =>
+        reader is { TokenType: JsonTokenType.Number, ValueSpan.Length: > MaxExactDigits } && !reader.ValueSpan.ContainsAny(".eE"u8)
+            ? reader.ValueSpan.ToArray()
+            : null;
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Collections;
 using System.Text;
 using System.Text.Json;
@@ -21,33 +20,7 @@ internal sealed class LargeValueExtractor
     /// <summary>
     /// Returns the JSON with placeholders instead of large values. Invalid base64 is left in place, so that the parser reports it.
     /// </summary>
-    public ReadOnlySpan<byte> Extract(ReadOnlySpan<byte> json)
-    {
-        var reader = new Utf8JsonReader(json);
-        var (rest, copied) = (new ArrayBufferWriter<byte>(), 0);
-        try
-        {
-            while (reader.Read())
-            {
-                if (reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals("value"u8) || !reader.Read()) continue;
-                if (reader is not { TokenType: JsonTokenType.String, ValueSpan.Length: >= MinBytes }) continue;
-                if (!reader.TryGetBytesFromBase64(out var value)) continue;
-                var placeholder = ByteString.CopyFrom(Guid.NewGuid().ToByteArray());
-                _values.Add(placeholder, UnsafeByteOperations.UnsafeWrap(value));
-                rest.Write(json[copied..(int)reader.TokenStartIndex]);
-                Encoding.ASCII.GetBytes($"\"{placeholder.ToBase64()}\"", rest);
-                copied = (int)reader.BytesConsumed;
-            }
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            // The JSON is malformed, which the protobuf parser will report.
-        }
-
-        if (copied == 0) return json;
-        rest.Write(json[copied..]);
-        return rest.WrittenSpan;
-    }
+    public ReadOnlySpan<byte> Extract(ReadOnlySpan<byte> json) => JsonRewriter.Rewrite(json, ["value"], capacity: 256, CreatePlaceholder);
 
     /// <summary>Replaces the placeholders in the parsed message with the decoded values.</summary>
     public void Restore(IMessage message)
@@ -64,5 +37,14 @@ internal sealed class LargeValueExtractor
                     break;
             }
         }
+    }
+
+    private byte[]? CreatePlaceholder(Utf8JsonReader reader)
+    {
+        if (reader is not { TokenType: JsonTokenType.String, ValueSpan.Length: >= MinBytes }) return null;
+        if (!reader.TryGetBytesFromBase64(out var value)) return null;
+        var placeholder = ByteString.CopyFrom(Guid.NewGuid().ToByteArray());
+        _values.Add(placeholder, UnsafeByteOperations.UnsafeWrap(value));
+        return Encoding.ASCII.GetBytes(placeholder.ToBase64());
     }
 }

@@ -1,6 +1,6 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using ActorQuorum.Server.Calls;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -16,7 +16,7 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
     public const string Json = "application/json";
 
     /// <summary>Like etcd, does not escape characters that are special only in HTML.</summary>
-    public static readonly JsonWriterOptions JsonOptions =
+    public static readonly JsonSerializerOptions JsonOptions =
         new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private const string PlainText = "text/plain; charset=utf-8";
@@ -33,21 +33,15 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
 
     public static HttpReply Text(int status, string text) => new(status, PlainText, Encoding.UTF8.GetBytes(text));
 
+    public static HttpReply FromJson(int status, JsonObject body) =>
+        new(status, Json, Encoding.UTF8.GetBytes(body.ToJsonString(JsonOptions)));
+
     /// <summary>The response for a failed call, with the same body and HTTP status as from etcd's gateway.</summary>
     public static HttpReply Failure(Status status, string? reason = null)
     {
-        var body = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(body, JsonOptions))
-        {
-            writer.WriteStartObject();
-            writer.WriteString("error", status.Detail);
-            writer.WriteString("message", status.Detail);
-            writer.WriteNumber("code", (int)status.StatusCode);
-            if (reason is not null) writer.WriteString("reason", reason);
-            writer.WriteEndObject();
-        }
-
-        return new HttpReply(ToHttpStatus(status.StatusCode), Json, body.WrittenMemory);
+        var body = new JsonObject { ["error"] = status.Detail, ["message"] = status.Detail, ["code"] = (int)status.StatusCode };
+        if (reason is not null) body["reason"] = reason;
+        return FromJson(ToHttpStatus(status.StatusCode), body);
     }
 
     /// <summary>For short responses only, because there is no timeout for slow clients.</summary>

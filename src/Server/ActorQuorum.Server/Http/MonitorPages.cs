@@ -1,5 +1,4 @@
-using System.Buffers;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Metrics;
@@ -38,35 +37,19 @@ internal sealed class MonitorPages(HealthProbes probes, MetricReader metrics, Ad
     /// </summary>
     public static HttpReply ToHealthReply(string? reason, IReadOnlyList<MemberProblem> problems)
     {
-        var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body, HttpReply.JsonOptions))
-        {
-            json.WriteStartObject();
-            json.WriteString("health", reason is null ? "true" : "false");
-            json.WriteString("reason", reason ?? "");
-            if (problems.Count > 0) WriteProblems(json, problems);
-            json.WriteEndObject();
-        }
-
-        return new(reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, HttpReply.Json, body.WrittenMemory);
+        var body = new JsonObject { ["health"] = reason is null ? "true" : "false", ["reason"] = reason ?? "" };
+        if (problems.Count > 0) body["problems"] = new JsonArray([.. problems.Select(ToJson)]);
+        return HttpReply.FromJson(reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, body);
     }
 
-    private static void WriteProblems(Utf8JsonWriter json, IReadOnlyList<MemberProblem> problems)
+    private static JsonObject ToJson(MemberProblem problem) => new()
     {
-        json.WriteStartArray("problems");
-        foreach (var problem in problems)
-        {
-            json.WriteStartObject();
-            json.WriteString("member", $"{problem.Member.Value:x}");
-            json.WriteString("kind", problem.Kind);
-            json.WriteString("description", problem.Description);
-            json.WriteString("remedy", problem.Remedy);
-            json.WriteBoolean("warning", problem.IsWarning);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    }
+        ["member"] = $"{problem.Member.Value:x}",
+        ["kind"] = problem.Kind,
+        ["description"] = problem.Description,
+        ["remedy"] = problem.Remedy,
+        ["warning"] = problem.IsWarning,
+    };
 
     private async Task<HttpReply> HealthAsync(HttpContext context)
     {
