@@ -71,7 +71,9 @@ public sealed class EtcdServer : IAsyncDisposable
     /// <exception cref="IOException">The address is in use or not on this machine, or a certificate cannot be used.</exception>
     public static Task<EtcdServer> StartAsync(
         IQuorumNode node, string clientAddress, LimitOptions limits, ILoggerFactory loggers, CancellationToken cancellationToken) =>
-        StartAsync(node, clientAddress, limits, new MetricsOptions(), new ServerOptions(), loggers, TimeProvider.System, cancellationToken);
+        StartAsync(
+            node, ListenAddress.ForClients("NAME", clientAddress, listen: []), limits, new MetricsOptions(), new ServerOptions(), loggers,
+            TimeProvider.System, cancellationToken);
 
     /// <summary>Checks that a server could start with these settings, without starting one.</summary>
     /// <exception cref="IOException">An address is in use or not on this machine, or a certificate cannot be used.</exception>
@@ -91,14 +93,6 @@ public sealed class EtcdServer : IAsyncDisposable
         var time = TimeProvider.System;
         if (options.Server.Tls is { } tls) new ClientTls(tls, new(NullLogger.Instance, time), NullLogger.Instance, time).Dispose();
     }
-
-    /// <summary>Serves a node with a clock that tests can control.</summary>
-    internal static Task<EtcdServer> StartAsync(
-        IQuorumNode node, string clientAddress, LimitOptions limits, MetricsOptions metrics, ServerOptions server, ILoggerFactory loggers,
-        TimeProvider time, CancellationToken cancellationToken) =>
-        StartAsync(
-            node, ListenAddress.ForClients("NAME", clientAddress, server.ListenAddresses), limits, metrics, server, loggers, time,
-            cancellationToken);
 
     /// <summary>
     /// Stops listening, tells clients to move to another member, cancels watches and other streams, and lets the remaining calls finish.
@@ -124,7 +118,8 @@ public sealed class EtcdServer : IAsyncDisposable
         return ListenAddress.ForClients(options.Name, client.Length > 0 ? client : "127.0.0.1:0", options.Server.ListenAddresses);
     }
 
-    private static async Task<EtcdServer> StartAsync(
+    /// <summary>Serves a node with a clock that tests can control.</summary>
+    internal static async Task<EtcdServer> StartAsync(
         IQuorumNode node, IReadOnlyList<ListenAddress> addresses, LimitOptions limits, MetricsOptions metrics, ServerOptions server,
         ILoggerFactory loggers, TimeProvider time, CancellationToken cancellationToken)
     {

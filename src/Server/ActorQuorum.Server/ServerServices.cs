@@ -34,7 +34,6 @@ internal sealed class ServerServices : IServiceRegistry, IDisposable
     private readonly ServiceCollection _registrations = new();
     private readonly List<Action<IEndpointRouteBuilder>> _endpoints = [];
     private readonly CallHandler _handler;
-    private readonly OverviewService _overview;
     private ServiceProvider? _provider;
 
     public ServerServices(IQuorumNode node, NodeServices services, ServiceHost host, int messageLimitBytes, CallDrain drain)
@@ -42,8 +41,8 @@ internal sealed class ServerServices : IServiceRegistry, IDisposable
         _handler = services.Handler;
         Methods = new(_handler);
         services.AddTo(this);
-        _overview = new(node, services.Access, host.Time, isEmbedded: host.IsTls is null);
-        Add(_overview, Dashboard.Wire.Overview.BindService);
+        var overview = new OverviewService(node, services.Access, host.Time, isEmbedded: host.IsTls is null, host.Stopping);
+        Add(overview, Dashboard.Wire.Overview.BindService);
         Add(new LockListService(node, services.Access), Dashboard.Wire.Locks.BindService);
         Add(new LogOutService(node, services.Access), Dashboard.Wire.Logins.BindService);
         var health = new HealthService(new(node, drain), drain, host.Time);
@@ -64,11 +63,7 @@ internal sealed class ServerServices : IServiceRegistry, IDisposable
         bind(Methods, service);
     }
 
-    public void Dispose()
-    {
-        _overview.Dispose();
-        _provider?.Dispose();
-    }
+    public void Dispose() => _provider?.Dispose();
 
     private static GrpcServiceOptions Limit(GrpcServiceOptions options, int messageBytes)
     {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using ActorQuorum.Configuration;
 using ActorQuorum.Server;
+using ActorQuorum.Server.Listening;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Browser.Tests;
@@ -47,8 +48,8 @@ public sealed class WebCluster : IAsyncDisposable
         };
         var node = await QuorumNode.StartAsync(options);
         var server = await EtcdServer.StartAsync(
-            node, GetClientAddress(name), options.Limits, options.Metrics, options.Server, NullLoggerFactory.Instance, _serverTime,
-            CancellationToken.None);
+            node, ListenAddress.ForClients(name, GetClientAddress(name), listen: []), options.Limits, options.Metrics, options.Server,
+            NullLoggerFactory.Instance, _serverTime, CancellationToken.None);
         _running[name] = (node, server);
     }
 

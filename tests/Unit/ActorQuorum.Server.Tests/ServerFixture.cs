@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Tests.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -45,8 +46,8 @@ internal sealed class ServerFixture : IAsyncDisposable
         IQuorumNode node, string address, LimitOptions? limits = null, TimeProvider? time = null, MetricsOptions? metrics = null,
         ServerOptions? server = null, ILoggerFactory? log = null) =>
         EtcdServer.StartAsync(
-            node, address, limits ?? new(), metrics ?? new(), server ?? new(), log ?? NullLoggerFactory.Instance,
-            time ?? TimeProvider.System, CancellationToken.None);
+            node, ListenAddress.ForClients("NAME", address, server?.ListenAddresses ?? []), limits ?? new(), metrics ?? new(),
+            server ?? new(), log ?? NullLoggerFactory.Instance, time ?? TimeProvider.System, CancellationToken.None);
 
     public async ValueTask DisposeAsync()
     {

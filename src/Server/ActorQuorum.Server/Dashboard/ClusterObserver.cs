@@ -21,18 +21,15 @@ internal sealed class ClusterObserver
         List<ObservedMember> members = [];
         foreach (var polled in poll.Members)
         {
-            if (!_members.TryGetValue(polled.Member.Id, out var member)) member = new() { Info = polled.Member };
+            var member = _members.GetValueOrDefault(polled.Member.Id) ?? new(polled);
             member.Add(polled, now);
             members.Add(member);
         }
 
         _members.Clear();
         foreach (var member in members) _members.Add(member.Info.Id, member);
-        return CreateOverview(status, members, new(status));
-    }
 
-    private ClusterOverview CreateOverview(NodeStatus status, List<ObservedMember> members, HealthReport report)
-    {
+        var report = new HealthReport(status);
         var (headline, explanation) = report.Summarize();
         var commitIndex = members.Max(member => member.Summary?.CommitIndex) ?? 0;
         var overview = new ClusterOverview

@@ -7,34 +7,24 @@ namespace ActorQuorum.Server.Dashboard;
 /// Turns the problems in a node's status into the dashboard's health banner: a severity, a headline and a list of notices. The node detects
 /// the problems, and this class only presents them.
 /// </summary>
-internal sealed class HealthReport
+internal sealed class HealthReport(NodeStatus status)
 {
-    private readonly NodeStatus _status;
-
-    public HealthReport(NodeStatus status)
-    {
-        _status = status;
-        Notices = [.. status.Problems.Select(ToNotice).OrderByDescending(notice => notice.Severity)];
-        var worst = Notices is [var first, ..] ? first.Severity : Health.Good;
-        Health = worst == Health.Good && status.Leader.IsNone ? Health.Impaired : worst;
-    }
-
-    public Health Health { get; }
-
     /// <summary>The problems, the most important first.</summary>
-    public IReadOnlyList<Notice> Notices { get; }
+    public IReadOnlyList<Notice> Notices { get; } = [.. status.Problems.Select(ToNotice).OrderByDescending(notice => notice.Severity)];
+
+    public Health Health => Notices is [var worst, ..] ? worst.Severity : status.Leader.IsNone ? Health.Impaired : Health.Good;
 
     /// <summary>Returns the state in a few words, and its consequences for clients.</summary>
     public (string Headline, string Explanation) Summarize()
     {
-        var self = _status.Self.Id;
+        var self = status.Self.Id;
         if (Has(self, ProblemKind.Removed)) return ("This node was removed from the cluster", "Use another node's page.");
-        if (_status is { Leader.IsNone: true, CanVote: false, Term: 0 })
+        if (status is { Leader.IsNone: true, CanVote: false, Term: 0 })
             return ("Waiting for all members", "The first start of a cluster needs every member. Later starts need only a majority.");
         if (Has(self, ProblemKind.NoQuorum)) return ("No quorum", "Clients cannot write.");
         if (Has(self, ProblemKind.NoLeader)) return ("No leader", "Clients cannot write.");
-        if (_status.Leader.IsNone) return ("Electing a leader", "Requests wait until a leader is elected, which takes about a second.");
-        if (Has(_status.Leader, ProblemKind.Starting))
+        if (status.Leader.IsNone) return ("Electing a leader", "Requests wait until a leader is elected, which takes about a second.");
+        if (Has(status.Leader, ProblemKind.Starting))
             return ("Starting", "The cluster accepts writes when its leader has replayed its log.");
         if (Has(self, ProblemKind.Starting))
             return ("Starting", "This node serves clients when it has caught up. Use another member until then.");
@@ -54,11 +44,11 @@ internal sealed class HealthReport
         return new() { Severity = isOutage ? Health.Bad : Health.Impaired, Problem = problem.Description, Remedy = problem.Remedy };
     }
 
-    private bool Has(MemberId member, ProblemKind kind) => _status.Problems.Any(problem => problem.Member == member && problem.Is(kind));
+    private bool Has(MemberId member, ProblemKind kind) => status.Problems.Any(problem => problem.Member == member && problem.Is(kind));
 
-    private string DescribeSpareVoters() => (_status.SpareVoters, Voters: _status.Members.Count(member => !member.IsLearner)) switch
+    private string DescribeSpareVoters() => (status.SpareVoters, Voters: status.Members.Count(member => !member.IsLearner)) switch
     {
-        { SpareVoters: > 1 } => $"The cluster keeps working if {_status.SpareVoters} more members fail.",
+        { SpareVoters: > 1 } => $"The cluster keeps working if {status.SpareVoters} more members fail.",
         { SpareVoters: 1 } => "The cluster keeps working if one more member fails.",
         { Voters: 1 } => "The cluster has one voting member, so it cannot survive a failure. Add two more members.",
         { Voters: 2 } => "The cluster has two voting members and needs both. Add a third one to survive a failure.",

@@ -6,25 +6,9 @@ namespace ActorQuorum.Server.Dashboard;
 /// A background loop that polls the status of all members and adds a sample to the <see cref="ClusterHistory"/>. It runs even while no
 /// dashboard is open, so that the charts can always show the past hour.
 /// </summary>
-internal sealed class HistoryRecorder : IDisposable
+internal static class HistoryRecorder
 {
-    private readonly CancellationTokenSource _stopping = new();
-
-    public HistoryRecorder(IQuorumNode node, IServedNode servedNode, ClusterHistory history, TimeProvider time)
-    {
-        // Do not capture the execution context, because the server may be created during a request, whose context would then stay alive.
-        var stopping = _stopping.Token;
-        using (ExecutionContext.SuppressFlow()) _ = Task.Run(() => RunAsync(node, servedNode, history, time, stopping));
-    }
-
-    public void Dispose()
-    {
-        if (_stopping.IsCancellationRequested) return;
-        _stopping.Cancel();
-        _stopping.Dispose();
-    }
-
-    private static async Task RunAsync(
+    public static async Task RunAsync(
         IQuorumNode node, IServedNode servedNode, ClusterHistory history, TimeProvider time, CancellationToken stopping)
     {
         var sampler = new ClusterSampler();

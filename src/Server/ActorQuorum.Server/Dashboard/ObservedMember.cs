@@ -8,7 +8,7 @@ namespace ActorQuorum.Server.Dashboard;
 /// A sliding window of one member's status reports, from which <see cref="ClusterObserver"/> calculates the rates and latencies on the
 /// dashboard.
 /// </summary>
-internal sealed class ObservedMember
+internal sealed class ObservedMember(PolledMember firstPoll)
 {
     /// <summary>How long a connected member may fail to respond before it is shown as silent. Allows one or two missed polls.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
@@ -17,9 +17,9 @@ internal sealed class ObservedMember
 
     private readonly Queue<PeerSummary> _summaries = new();
     private TimeSpan? _lastResponseAt;
-    private bool _isConnected;
+    private PolledMember _lastPoll = firstPoll;
 
-    public required MemberInfo Info { get; set; }
+    public MemberInfo Info => _lastPoll.Member;
 
     /// <summary>The time since the member last responded, or null if it never has.</summary>
     public TimeSpan? Silence { get; private set; }
@@ -28,12 +28,12 @@ internal sealed class ObservedMember
     public PeerSummary? Summary { get; private set; }
 
     /// <summary>The highest feature level that the member supports, or null if it is not connected.</summary>
-    public int? SupportedLevel { get; private set; }
+    public int? SupportedLevel => _lastPoll.SupportedLevel;
 
     /// <summary>The member's Raft role, or "silent" or "unreachable" if it is not responding.</summary>
     public string Role => Summary switch
     {
-        null => _isConnected ? "silent" : "unreachable",
+        null => _lastPoll.IsConnected ? "silent" : "unreachable",
         { Role: ActorQuorum.Role.Leader } => "leader",
         { Role: ActorQuorum.Role.Follower } => Info.IsLearner ? "learner" : "follower",
         _ => "candidate",
@@ -52,7 +52,7 @@ internal sealed class ObservedMember
 
     public void Add(PolledMember polled, TimeSpan now)
     {
-        (Info, _isConnected, SupportedLevel) = (polled.Member, polled.IsConnected, polled.SupportedLevel);
+        _lastPoll = polled;
         if (polled.Summary is { } summary)
         {
             // A restart resets the member's counters, so discard the earlier samples.
@@ -61,7 +61,7 @@ internal sealed class ObservedMember
             _summaries.Enqueue(summary);
             (Summary, _lastResponseAt) = (summary, now);
         }
-        else if (!_isConnected || now - _lastResponseAt > s_timeout)
+        else if (!polled.IsConnected || now - _lastResponseAt > s_timeout)
         {
             Summary = null;
             _summaries.Clear();

@@ -10,19 +10,21 @@ namespace ActorQuorum.Server.Dashboard;
 /// The gRPC service that streams live cluster overviews, and optionally the chart history, to the web dashboard. It is not part of etcd's
 /// API.
 /// </summary>
-internal sealed class OverviewService : Overview.OverviewBase, IDisposable
+internal sealed class OverviewService : Overview.OverviewBase
 {
     private readonly CallAccess _access;
     private readonly ClusterHistory _history;
     private readonly OverviewFeed? _feed;
-    private readonly HistoryRecorder? _recorder;
 
-    public OverviewService(IQuorumNode node, CallAccess access, TimeProvider time, bool isEmbedded)
+    public OverviewService(IQuorumNode node, CallAccess access, TimeProvider time, bool isEmbedded, CancellationToken stopping)
     {
         (_access, _history) = (access, new(time));
         if (IServedNode.Of(node) is not { } servedNode) return;
         _feed = new(node, servedNode, _history, isEmbedded, time);
-        _recorder = new(node, servedNode, _history, time);
+
+        // Do not capture the execution context, because the server may be created during a request, whose context would then stay alive.
+        using (ExecutionContext.SuppressFlow())
+            _ = Task.Run(() => HistoryRecorder.RunAsync(node, servedNode, _history, time, stopping), stopping);
     }
 
     public override async Task Watch(
@@ -40,6 +42,4 @@ internal sealed class OverviewService : Overview.OverviewBase, IDisposable
             await responseStream.WriteAsync(overview);
         }
     }
-
-    public void Dispose() => _recorder?.Dispose();
 }

@@ -168,13 +168,8 @@ internal sealed class ClientTls : IDisposable
 
     private static string DescribeFailure(Exception cause)
     {
-        while (cause.InnerException is { } inner)
-        {
-            cause = inner;
-        }
-
         // If the client rejected the certificate, OpenSSL's message contains the TLS alert that the client sent.
-        var text = cause.Message.TrimEnd('.');
+        var text = cause.GetBaseException().Message.TrimEnd('.');
         var isCertificateAlert = text.Contains("alert", StringComparison.Ordinal)
             && (text.Contains("certificate", StringComparison.Ordinal) || text.Contains("unknown ca", StringComparison.Ordinal));
         return isCertificateAlert

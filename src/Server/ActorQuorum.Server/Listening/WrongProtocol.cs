@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text;
 
 namespace ActorQuorum.Server.Listening;
@@ -6,10 +5,9 @@ namespace ActorQuorum.Server.Listening;
 /// <summary>Responses that give a clear error to clients that use TLS on a plaintext port, or plaintext on a TLS port.</summary>
 internal static class WrongProtocol
 {
-    private const int FrameHeaderBytes = 9;
     private const byte Settings = 4;
     private const byte GoAway = 7;
-    private const int InadequateSecurity = 12;
+    private const byte InadequateSecurity = 12;
 
     /// <summary>For a TLS client on a plaintext port. TLS clients recognize an HTTP/1 response and report it.</summary>
     public static ReadOnlyMemory<byte> NoTls { get; } = Http1("This port does not support TLS: use http://.\n");
@@ -22,17 +20,13 @@ internal static class WrongProtocol
     private static byte[] Http1(string text) => Encoding.ASCII.GetBytes(
         $"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: {text.Length}\r\nConnection: close\r\n\r\n{text}");
 
-    private static byte[] Http2(ReadOnlySpan<byte> reason)
-    {
-        // A frame header has a 3-byte length followed by the type. GOAWAY's payload is a 4-byte stream ID, a 4-byte error code and the
-        // reason.
-        var response = new byte[FrameHeaderBytes + FrameHeaderBytes + 8 + reason.Length];
-        response[3] = Settings;
-        var goAway = response.AsSpan(FrameHeaderBytes);
-        goAway[2] = (byte)(8 + reason.Length);
-        goAway[3] = GoAway;
-        BinaryPrimitives.WriteInt32BigEndian(goAway[(FrameHeaderBytes + 4)..], InadequateSecurity);
-        reason.CopyTo(goAway[(FrameHeaderBytes + 8)..]);
-        return response;
-    }
+    private static byte[] Http2(ReadOnlySpan<byte> reason) =>
+    [
+        // A frame header has a 3-byte length, the type, the flags and a 4-byte stream ID.
+        0, 0, 0, Settings, 0, 0, 0, 0, 0,
+        0, 0, (byte)(8 + reason.Length), GoAway, 0, 0, 0, 0, 0,
+
+        // GOAWAY's payload is a 4-byte stream ID, a 4-byte error code and the reason.
+        0, 0, 0, 0, 0, 0, 0, InadequateSecurity, .. reason,
+    ];
 }

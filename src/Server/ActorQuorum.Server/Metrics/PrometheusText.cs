@@ -48,7 +48,7 @@ internal static class PrometheusText
             }
             else
             {
-                WriteSample(name, series.Tags, null, series.Value, text);
+                WriteSample(name, series.Tags, series.Value, text);
             }
         }
     }
@@ -60,20 +60,19 @@ internal static class PrometheusText
         for (var i = 0; i < series.Buckets.Count; i++)
         {
             cumulative += series.Buckets[i];
-            WriteSample(name + "_bucket", series.Tags, i < bounds.Count ? bounds[i] : double.PositiveInfinity, cumulative, text);
+            var bound = i < bounds.Count ? FormatNumber(bounds[i]) : "+Inf";
+            WriteSample(name + "_bucket", [.. series.Tags, new("le", bound)], cumulative, text);
         }
 
-        WriteSample(name + "_sum", series.Tags, null, series.Sum, text);
-        WriteSample(name + "_count", series.Tags, null, series.Count, text);
+        WriteSample(name + "_sum", series.Tags, series.Sum, text);
+        WriteSample(name + "_count", series.Tags, series.Count, text);
     }
 
-    private static void WriteSample(
-        string name, IReadOnlyList<KeyValuePair<string, object?>> tags, double? bound, double value, StringBuilder text)
+    private static void WriteSample(string name, IReadOnlyList<KeyValuePair<string, object?>> tags, double value, StringBuilder text)
     {
-        var labels = tags.Select(tag => FormatLabel(tag.Key, Convert.ToString(tag.Value, CultureInfo.InvariantCulture) ?? "")).ToList();
-        if (bound is { } le) labels.Add(FormatLabel("le", FormatNumber(le)));
+        var labels = tags.Select(tag => FormatLabel(tag.Key, Convert.ToString(tag.Value, CultureInfo.InvariantCulture) ?? ""));
         text.Append(name);
-        if (labels.Count > 0) text.Append('{').AppendJoin(',', labels).Append('}');
+        if (tags.Count > 0) text.Append('{').AppendJoin(',', labels).Append('}');
         text.Append(' ').Append(FormatNumber(value)).Append('\n');
     }
 

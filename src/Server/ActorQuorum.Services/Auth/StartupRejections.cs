@@ -26,18 +26,17 @@ internal readonly record struct StartupRejections(AuthState? Users)
     /// authentication is enabled.
     /// </summary>
     public static bool HasIgnoredCertificate(string? error, ClientCall call) =>
-        error == AuthRejection.NoUser.Error && call.Certificate is not null;
+        error == EtcdErrors.NoUser && call.Certificate is not null;
 
     /// <summary>
     /// Whether the client should retry after this rejection, because the node was starting and might accept the call once it has caught up.
     /// That applies to a denied permission, a failed login, an invalid token and outdated credentials.
     /// </summary>
-    public bool IsProvisional(Status rejection) => Users is not null && rejection.Detail is var error
-        && (error == AuthRejection.Denied.Error || error == AuthRejection.LoginFailed.Error || error == AuthRejection.BadToken.Error
-            || error == AuthRejection.OldCredentials.Error
+    public bool IsProvisional(Status rejection) => Users is not null
+        && (rejection.Detail is EtcdErrors.Denied or EtcdErrors.LoginFailed or EtcdErrors.BadToken or EtcdErrors.OldCredentials
 
             // "No user" tells the client to log in. It is provisional only if a login here cannot work yet, because the node has not loaded
             // its users (Locked) or believes that authentication is disabled. Otherwise the client must see it: an operator's tool then
             // logs in as root, which works even without a leader, and can repair the cluster.
-            || (error == AuthRejection.NoUser.Error && (Users == AuthState.Locked || !Users.IsEnabled)));
+            || (rejection.Detail == EtcdErrors.NoUser && (Users == AuthState.Locked || !Users.IsEnabled)));
 }

@@ -81,10 +81,7 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
         if (canFit || rejection == Rejection.ResponseLost) throw rejection.ToException();
         throw sizeBytes > maxBytes
             ? Rejection.NoMemoryFor(sizeBytes, maxBytes).ToException()
-            : new Status(
-                StatusCode.InvalidArgument,
-                $"actorquorum: the response has {sizeBytes} bytes, but this member can convert only {maxJsonBytes} to JSON; use gRPC")
-                .ToException();
+            : ErrorTable.Invalid($"the response has {sizeBytes} bytes, but this member can convert only {maxJsonBytes} to JSON; use gRPC");
     }
 
     private static void AttachToCall(MemoryReservation reservation, ClientCall call, ReadOnlyMemory<byte> rest)

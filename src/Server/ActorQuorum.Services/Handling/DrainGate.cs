@@ -35,8 +35,8 @@ internal sealed class DrainGate(IQuorumNode node, RemoteAccess? remote, TimeProv
         var isGo = IsGoClient(call);
         if (call.Method == "/etcdserverpb.Maintenance/Snapshot")
         {
-            var reason = $"actorquorum: {cause.Description} Its data may be stale, so save the backup from another member.";
-            throw new Status(StatusCode.Unavailable, reason).ToException();
+            var reason = $"{cause.Description} Its data may be stale, so save the backup from another member.";
+            throw ErrorTable.Failure(StatusCode.Unavailable, reason);
         }
 
         // Reject every data call (on keys, leases or locks). Reject other calls only from a Go client, and only if this node's state is

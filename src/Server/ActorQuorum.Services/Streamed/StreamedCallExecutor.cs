@@ -21,10 +21,8 @@ namespace ActorQuorum.Server.Streamed;
 internal sealed class StreamedCallExecutor(
     KeyValueService keys, ServerInstruments instruments, CallErrors errors, AuditLog audit, SlowRequestLogger slow)
 {
-    private readonly MethodMetrics _put = CreateMetrics("etcdserverpb.KV", CommandKind.Put);
-    private readonly MethodMetrics _delete = CreateMetrics("etcdserverpb.KV", CommandKind.DeleteRange);
-    private readonly MethodMetrics _range = CreateMetrics("etcdserverpb.KV", CommandKind.Range);
-    private readonly MethodMetrics _append = CreateMetrics("actorquorum.v1.Writes", CommandKind.Append);
+    private readonly Dictionary<CommandKind, MethodMetrics> _metrics =
+        new[] { CommandKind.Put, CommandKind.DeleteRange, CommandKind.Range, CommandKind.Append }.ToDictionary(kind => kind, CreateMetrics);
 
     /// <summary>
     /// Whether a call can be served on the stream, instead of being declined so that the client resends it as a unary call. The request
@@ -61,15 +59,16 @@ internal sealed class StreamedCallExecutor(
 
         streamedResponse.Id = call.Id;
         if (streamedResponse.IsDeclined) return streamedResponse;
-        var metrics = GetMetrics(kind);
+        var metrics = _metrics[kind];
         instruments.RecordStart(metrics);
         instruments.RecordCall(ServerInstruments.Grpc, metrics.Method.FullName, (StatusCode)streamedResponse.Code, startedAt);
         Record(call, streamedResponse, caller.User, client, Scheduler.Time.GetElapsedTime(startedAt));
         return streamedResponse;
     }
 
-    private static MethodMetrics CreateMetrics(string service, CommandKind kind)
+    private static MethodMetrics CreateMetrics(CommandKind kind)
     {
+        var service = kind == CommandKind.Append ? "actorquorum.v1.Writes" : "etcdserverpb.KV";
         var bytes = Marshallers.Create<byte[]>(static message => message, static message => message);
         return new(new Method<byte[], byte[]>(MethodType.Unary, service, kind.ToString(), bytes, bytes));
     }
@@ -96,7 +95,7 @@ internal sealed class StreamedCallExecutor(
         var isDenied = AuditLog.IsDenial(code, streamedResponse.Error);
         var isSlow = slow.ShouldLog(total, Math.Max(call.Request.Length, streamedResponse.Response.Length));
         if (!isDenied && !isSlow) return;
-        var (method, range) = (GetMetrics(kind).Method.FullName, LogText.DescribeKeys(kind, call.Request.Memory));
+        var (method, range) = (_metrics[kind].Method.FullName, LogText.DescribeKeys(kind, call.Request.Memory));
         if (isDenied) audit.OnDenied(method, range, user, client.Address);
         if (!isSlow) return;
         slow.Write(new(method, range, user, client.Address, code, total)
@@ -104,14 +103,6 @@ internal sealed class StreamedCallExecutor(
             RequestBytes = call.Request.Length, ResponseBytes = streamedResponse.Response.Length,
         });
     }
-
-    private MethodMetrics GetMetrics(CommandKind kind) => kind switch
-    {
-        CommandKind.Put => _put,
-        CommandKind.DeleteRange => _delete,
-        CommandKind.Range => _range,
-        _ => _append,
-    };
 
     private PreparedRequest Prepare(CommandKind kind, StreamedCall call, in Caller caller)
     {

@@ -12,23 +12,13 @@ namespace ActorQuorum.Server.Watches;
 /// Writes the responses of a <see cref="WatchStream"/> to the response body, as gRPC or JSON. It writes in pieces of
 /// <see cref="PieceBytes"/> and flushes between them, so that only about two pieces are buffered for a slow client.
 /// </summary>
-internal sealed class WatchOutput
+/// <remarks><paramref name="responses"/> must write to <paramref name="body"/> without flushing, which this class does itself.</remarks>
+internal sealed class WatchOutput(
+    IServerStreamWriter<EncodedWatchResponse> responses, PipeWriter body, TimeProvider time, CancellationToken cancellationToken)
 {
-    private readonly IServerStreamWriter<EncodedWatchResponse> _responses;
-    private readonly PipeWriter _body;
-    private readonly TimeProvider _time;
-    private readonly CancellationToken _cancellationToken;
     private JsonTranscoder? _json;
     private int _unflushedBytes;
     private bool _hasLargePieces;
-
-    /// <summary><paramref name="responses"/> must write to <paramref name="body"/>, which this class flushes itself.</summary>
-    public WatchOutput(
-        IServerStreamWriter<EncodedWatchResponse> responses, PipeWriter body, TimeProvider time, CancellationToken cancellationToken)
-    {
-        responses.WriteOptions = new(WriteFlags.BufferHint);
-        (_responses, _body, _time, _cancellationToken) = (responses, body, time, cancellationToken);
-    }
 
     /// <summary>Set if the stream uses the JSON gateway.</summary>
     public JsonStream? Gateway { get; init; }
@@ -89,13 +79,13 @@ internal sealed class WatchOutput
         if (Gateway is null || response.TrailingEventBytes == 0)
         {
             _unflushedBytes += response.SizeBytes - response.TrailingEventBytes;
-            return _responses.WriteAsync(response);
+            return responses.WriteAsync(response);
         }
 
         Gateway.RecordSent(response.SizeBytes);
         _json = new(WatchResponse.Descriptor);
         Gateway.Chunks?.Begin(JsonStart.Length + response.JsonBytes + JsonEnd.Length);
-        _body.Write(JsonStart);
+        body.Write(JsonStart);
         Write(response.EncodeHead());
         return Task.CompletedTask;
     }
@@ -110,13 +100,13 @@ internal sealed class WatchOutput
     {
         if (_json is not null)
         {
-            _unflushedBytes += _json.Write(fields, ref offset, _body, PieceBytes);
+            _unflushedBytes += _json.Write(fields, ref offset, body, PieceBytes);
             return offset;
         }
 
         var piece = fields.Slice(offset, Math.Min(PieceBytes, fields.Length - offset));
-        if (isFast) SlowClientGuard.WriteLarge(_body, piece);
-        else _body.Write(piece);
+        if (isFast) SlowClientGuard.WriteLarge(body, piece);
+        else body.Write(piece);
         _hasLargePieces |= isFast;
         _unflushedBytes += piece.Length;
         return offset + piece.Length;
@@ -125,7 +115,7 @@ internal sealed class WatchOutput
     public void End()
     {
         if (_json is null) return;
-        _json.End(_body);
+        _json.End(body);
         EndJson();
     }
 
@@ -139,13 +129,13 @@ internal sealed class WatchOutput
         var sizeBytes = _hasLargePieces ? _unflushedBytes : 0;
         _unflushedBytes = 0;
         _hasLargePieces = false;
-        var flushed = await SlowClientGuard.WaitAsync(_body.FlushAsync(_cancellationToken), Memory, _time, sizeBytes);
-        if (flushed.IsCompleted) _cancellationToken.ThrowIfCancellationRequested();
+        var flushed = await SlowClientGuard.WaitAsync(body.FlushAsync(cancellationToken), Memory, time, sizeBytes);
+        if (flushed.IsCompleted) cancellationToken.ThrowIfCancellationRequested();
     }
 
     private void EndJson()
     {
-        _body.Write(JsonEnd);
+        body.Write(JsonEnd);
         Gateway!.Chunks?.End();
         _json = null;
 

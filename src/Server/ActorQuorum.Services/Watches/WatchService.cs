@@ -33,6 +33,7 @@ internal sealed class WatchService(
             Requester = new StreamClient(call.Client),
         };
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        responses.WriteOptions = new(WriteFlags.BufferHint);
         var output = new WatchOutput(responses, call.Body, time, cancellation.Token)
         {
             Gateway = call.JsonStream, Memory = call.Memory, Call = call,

@@ -17,7 +17,9 @@ namespace ActorQuorum.Server.Watches;
 /// requests, and a single sender task does all other work. The sender pulls changes from the store only as fast as the client reads them,
 /// so no events are queued for a slow client.
 /// </summary>
-internal sealed class WatchStream : IDisposable
+internal sealed class WatchStream(
+    IQuorumNode node, WatchHub hub, WatchServiceOptions options, EventEncoder events, Func<KeyInterval, string?> getAccessError,
+    TimeProvider time) : IDisposable
 {
     private const int MaxQueuedRequests = 16;
 
@@ -30,14 +32,7 @@ internal sealed class WatchStream : IDisposable
     private static readonly byte[] s_lowestKey = [0];
     private static readonly TimeSpan s_maxLag = TimeSpan.FromSeconds(2);
 
-    private readonly IQuorumNode _node;
-    private readonly WatchHub _hub;
-    private readonly WatchServiceOptions _options;
-    private readonly EventEncoder _events;
-    private readonly Func<KeyInterval, string?> _getAccessError;
-    private readonly TimeProvider _time;
     private readonly Dictionary<long, StreamWatch> _watches = [];
-    private readonly List<ITimer> _timers = [];
 
     /// <summary>
     /// The IDs of the watches that the server canceled most recently. As in etcd, a client that then cancels one of them still gets a
@@ -52,8 +47,8 @@ internal sealed class WatchStream : IDisposable
     private readonly SemaphoreSlim _requestSlots = new(MaxQueuedRequests);
     private WatchOutput _output = null!;
     private WatchDelivery _delivery = null!;
+    private ITimer? _progressTimer;
     private long _nextId;
-    private bool _notifiesProgress;
     private bool _isProgressRequested;
 
     /// <summary>
@@ -61,11 +56,6 @@ internal sealed class WatchStream : IDisposable
     /// Clients resume their watches after the reported revision, so a lower one would cause duplicate events.
     /// </summary>
     private long _minProgress;
-
-    public WatchStream(
-        IQuorumNode node, WatchHub hub, WatchServiceOptions options, EventEncoder events, Func<KeyInterval, string?> getAccessError,
-        TimeProvider time) =>
-        (_node, _hub, _options, _events, _getAccessError, _time) = (node, hub, options, events, getAccessError, time);
 
     /// <summary>Called before events are sent. A denial ends the watch, and any other exception ends the stream.</summary>
     public Action<StreamWatch>? CheckAccess { get; init; }
@@ -75,8 +65,10 @@ internal sealed class WatchStream : IDisposable
 
     public Requester? Requester { get; init; }
 
+    private long StoreRevision => hub.Source.History.Revision;
+
     /// <summary>Whether the node is a follower without watches, which learns of a commit only with the leader's next message.</summary>
-    private bool MayLackCommitNotice => _hub.Count == 0 && IServedNode.Of(_node)?.View is { } view
+    private bool MayLackCommitNotice => hub.Count == 0 && IServedNode.Of(node)?.View is { } view
         && view.Core.Role != Role.Leader && view.Core.LastIndex > view.State.AppliedIndex;
 
     /// <summary>
@@ -93,11 +85,11 @@ internal sealed class WatchStream : IDisposable
         // ActorQuorum's client pings with a deliberately invalid create request: a negative start revision and an empty range. The start
         // revision StrictPing also asks for a "no leader" error if this node lags behind the cluster.
         var isBehind = request.CreateRequest is { StartRevision: ReadProbe.StrictPing } ping && ping.Key == ping.RangeEnd
-            && !await ReadProbe.IsUpToDateAsync(_node, s_maxLag, _time, cancellationToken);
+            && !await ReadProbe.IsUpToDateAsync(node, s_maxLag, time, cancellationToken);
 
         // Catch up first, so that a new watch neither begins before a completed write nor misses a granted permission.
         if (request.CreateRequest is { StartRevision: >= 0 } && MayLackCommitNotice)
-            await ReadProbe.IsUpToDateAsync(_node, s_maxLag, _time, cancellationToken);
+            await ReadProbe.IsUpToDateAsync(node, s_maxLag, time, cancellationToken);
         _work.Writer.TryWrite(async () =>
         {
             _requestSlots.Release(slots);
@@ -111,15 +103,15 @@ internal sealed class WatchStream : IDisposable
     public async Task SendAsync(WatchOutput output, CancellationToken cancellationToken)
     {
         _output = output;
-        var sender = new EventSender(output, _events, _hub.Reader, _options, _time, new(Requester, cancellationToken));
-        _delivery = new(_hub, Batches, sender, output, _time, new(Requester, cancellationToken))
+        var sender = new EventSender(output, events, hub.Reader, options, time, new(Requester, cancellationToken));
+        _delivery = new(hub, Batches, sender, output, time, new(Requester, cancellationToken))
         {
             Header = Header, CheckAccess = CheckAccess,
         };
 
         // Send a last progress notification at shutdown, because an idle watch would otherwise resume at an old revision, which may have
         // been compacted.
-        using var stopping = _options.Stopping.Register(() => _work.Writer.TryWrite(() => SendProgressAsync(isLast: true)));
+        using var stopping = options.Stopping.Register(() => _work.Writer.TryWrite(() => SendProgressAsync(isLast: true)));
         while (await _work.Reader.WaitToReadAsync(cancellationToken))
         {
             while (_work.Reader.TryRead(out var work)) await work();
@@ -130,7 +122,7 @@ internal sealed class WatchStream : IDisposable
 
     public void Dispose()
     {
-        foreach (var timer in _timers) timer.Dispose();
+        _progressTimer?.Dispose();
         foreach (var watch in _watches.Values) Release(watch);
         _requestSlots.Dispose();
     }
@@ -148,7 +140,7 @@ internal sealed class WatchStream : IDisposable
         KeyInterval keys = new(request.Key.IsEmpty ? s_lowestKey : request.Key.Memory, request.RangeEnd.Memory);
         var sizeBytes = WatchBytes + keys.Start.Length + keys.RangeEnd.Length + request.WaiterPrefix.Length;
         var reason = Validate(request, keys);
-        if (reason is null && !_options.WatchMemory.TryReserve(sizeBytes)) reason = ErrorTable.TooManyRequests.Detail;
+        if (reason is null && !options.WatchMemory.TryReserve(sizeBytes)) reason = ErrorTable.TooManyRequests.Detail;
         if (reason is not null)
         {
             await RejectAsync(reason);
@@ -163,7 +155,7 @@ internal sealed class WatchStream : IDisposable
             WantsFragments = request.Fragment,
             IsLive = request.StartRevision == 0,
         };
-        var options = new WatchOptions(keys)
+        var watchOptions = new WatchOptions(keys)
         {
             SkipsPrevious = !request.PrevKv,
             SkipsPuts = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Noput),
@@ -171,30 +163,29 @@ internal sealed class WatchStream : IDisposable
             SkipsDeletes = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Nodelete),
         };
         watch.Read = () => ReadAsync(watch);
-        watch.Changes = _hub.Open(
-            options, request.StartRevision, () => _work.Writer.TryWrite(watch.Read), waiterPrefix: request.WaiterPrefix);
+        watch.Changes = hub.Open(
+            watchOptions, request.StartRevision, () => _work.Writer.TryWrite(watch.Read), waiterPrefix: request.WaiterPrefix);
         _watches.Add(watch.Id, watch);
         if (watch.WantsProgress) StartProgressTimer();
 
         // The header's revision must not be later than the start of the watch, because a client that reconnects before the first
         // event resumes from that revision.
-        var revision = request.StartRevision == 0 ? watch.Changes.NextRevision - 1 : _hub.Source.History.Revision;
+        var revision = request.StartRevision == 0 ? watch.Changes.NextRevision - 1 : StoreRevision;
         await _output.SendAsync(new(Header(revision), watch.Id) { IsCreated = true });
         _work.Writer.TryWrite(watch.Read);
     }
 
     private ValueTask RejectAsync(string reason) => _output.SendAsync(
-        new(Header(_hub.Source.History.Revision), EncodedWatchResponse.NoWatch) { IsCreated = true, IsCanceled = true,
-            CancelReason = reason });
+        new(Header(StoreRevision), EncodedWatchResponse.NoWatch) { IsCreated = true, IsCanceled = true, CancelReason = reason });
 
     private string? Validate(WatchCreateRequest request, KeyInterval keys)
     {
         // A ping (see EnqueueAsync) gets "no leader" if the node has no leader or is an unhealthy follower. Otherwise the next line rejects
         // it as invalid, which is the normal reply to a ping.
-        if (request.StartRevision < 0 && request.Key == request.RangeEnd && _node.Status.IsCutOff) return EtcdErrors.NoLeader;
+        if (request.StartRevision < 0 && request.Key == request.RangeEnd && node.Status.IsCutOff) return EtcdErrors.NoLeader;
         if (request.StartRevision < 0) return Rejection.Compacted.Error;
-        if (_getAccessError(keys) is { } reason) return reason;
-        if (_watches.Count >= _options.MaxWatches) return ErrorTable.TooManyRequests.Detail;
+        if (getAccessError(keys) is { } reason) return reason;
+        if (_watches.Count >= options.MaxWatches) return ErrorTable.TooManyRequests.Detail;
 
         // A range with an explicit end is empty if its start is at or beyond that end.
         if (!keys.IsSingle && !keys.IsOpen && keys.IsBeyond(keys.Start.Span)) return "mvcc: watcher range is empty";
@@ -213,7 +204,7 @@ internal sealed class WatchStream : IDisposable
     {
         if (_watches.TryGetValue(id, out var watch)) End(watch);
         else if (!_endedIds.Remove(id)) return;
-        await _output.SendAsync(new(Header(_hub.Source.History.Revision), id) { IsCanceled = true });
+        await _output.SendAsync(new(Header(StoreRevision), id) { IsCanceled = true });
     }
 
     private ValueTask EndAsync(StreamWatch watch, long compactRevision = 0, string reason = "")
@@ -237,7 +228,7 @@ internal sealed class WatchStream : IDisposable
     {
         watch.Changes.Dispose();
         watch.Hold?.Dispose();
-        _options.WatchMemory.Return(watch.SizeBytes);
+        options.WatchMemory.Return(watch.SizeBytes);
     }
 
     /// <summary>Sends one batch of events. A watch with more events is queued again, so that it cannot starve other watches.</summary>
@@ -262,11 +253,14 @@ internal sealed class WatchStream : IDisposable
     }
 
     /// <summary>Starts the timer for progress notifications, unless it is already running.</summary>
-    private void StartProgressTimer()
+    private void StartProgressTimer() => _progressTimer ??=
+        time.CreateTimer(_ => _work.Writer.TryWrite(SendPeriodicProgressAsync), null, options.ProgressPeriod, Timeout.InfiniteTimeSpan);
+
+    /// <summary>Runs on the sender task. The next period starts when the notifications have been sent.</summary>
+    private async ValueTask SendPeriodicProgressAsync()
     {
-        if (_notifiesProgress) return;
-        _notifiesProgress = true;
-        SchedulePeriodic(_options.ProgressPeriod, () => SendProgressAsync(isLast: false));
+        await SendProgressAsync(isLast: false);
+        _progressTimer!.Change(options.ProgressPeriod, Timeout.InfiniteTimeSpan);
     }
 
     private async ValueTask SendProgressAsync(bool isLast)
@@ -281,7 +275,7 @@ internal sealed class WatchStream : IDisposable
 
     private ValueTask RequestProgressAsync()
     {
-        _minProgress = Math.Max(_minProgress, _hub.Source.History.Revision);
+        _minProgress = Math.Max(_minProgress, StoreRevision);
         return SendStreamProgressAsync();
     }
 
@@ -307,27 +301,13 @@ internal sealed class WatchStream : IDisposable
     /// <summary>Returns the revision up to which all events were sent, or null if the watch begins in the future.</summary>
     private long? GetProgress(StreamWatch watch)
     {
-        var revision = _hub.GetProgress(watch.Changes) ?? Math.Min(watch.Changes.NextRevision - 1, _hub.Source.History.Revision);
+        var revision = hub.GetProgress(watch.Changes) ?? Math.Min(watch.Changes.NextRevision - 1, StoreRevision);
         return watch.Changes.NextRevision - 1 <= revision ? revision : null;
-    }
-
-    /// <summary>Runs an action periodically on the sender task. The next period starts when the action completes.</summary>
-    private void SchedulePeriodic(TimeSpan period, Func<ValueTask> action)
-    {
-        ITimer? timer = null;
-        async ValueTask RunAsync()
-        {
-            await action();
-            timer!.Change(period, Timeout.InfiniteTimeSpan);
-        }
-
-        timer = _time.CreateTimer(_ => _work.Writer.TryWrite(RunAsync), null, period, Timeout.InfiniteTimeSpan);
-        _timers.Add(timer);
     }
 
     private ResponseHeaderValue Header(long revision)
     {
         _minProgress = Math.Max(_minProgress, revision);
-        return ResponseHeaderValue.Create(_node.Status, revision);
+        return ResponseHeaderValue.Create(node.Status, revision);
     }
 }
