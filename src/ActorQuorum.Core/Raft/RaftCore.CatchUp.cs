@@ -22,10 +22,9 @@ internal sealed partial class RaftCore
     /// Whether commits depend on this follower catching up, because the up-to-date members do not form a quorum without it.
     /// </summary>
     private bool IsNeededForQuorum(Progress follower) =>
-        !_memberships.Latest.IsQuorum(id =>
+        !Membership.IsQuorum(id =>
             id == Self
-            || (FindProgress(id) is { } other && other != follower
-                && CountsForQuorum(other) && IsReachable(other) && other.NextIndex > CommitIndex));
+            || (FindCounted(id) is { } other && other != follower && IsReachable(other) && other.NextIndex > CommitIndex));
 
     /// <summary>
     /// Counts already committed entries against the rate limit, even if this follower was exempt because the quorum needs it.

@@ -24,7 +24,7 @@ internal sealed partial class RaftCore
     private void AdvanceCommit()
     {
         if (Role != Role.Leader) return;
-        var index = _memberships.Latest.GetQuorumIndex(GetMatchIndex);
+        var index = Membership.GetQuorumIndex(GetMatchIndex);
         if (index <= CommitIndex || _log.TermAt(index) != Term) return;
         Commit(index);
         _slowDiskDetector.OnCommitted(index, _now);
@@ -55,7 +55,7 @@ internal sealed partial class RaftCore
     private long FindMatchIndex(MemberId id)
     {
         if (id == Self) return _log.DurableIndex;
-        return FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower.MatchIndex : 0;
+        return FindCounted(id)?.MatchIndex ?? 0;
     }
 
     /// <summary>

@@ -126,7 +126,7 @@ internal sealed partial class RaftCore
         if (Role != expectedRole || reply.RequestTerm != Term) return;
 
         // Count a reply only if it comes from the data directory recorded in the log. Otherwise a wiped member could vote twice.
-        if (reply.Incarnation != _memberships.Latest.GetIncarnation(reply.From)) return;
+        if (reply.Incarnation != Membership.GetIncarnation(reply.From)) return;
         _votes[reply.From] = reply.IsGranted;
         if (reply.IsCopy || reply.IsConfirmedCopy) _copies[reply.From] = reply.IsConfirmedCopy;
         else _copies.Remove(reply.From);
@@ -153,13 +153,13 @@ internal sealed partial class RaftCore
             if (Role == Role.PreCandidate) Campaign(RoleCause.PreVotesWon, isTransfer: false);
             else BecomeLeader();
         }
-        else if (_memberships.Latest.IsDenied(id => _votes.TryGetValue(id, out var isGranted) && !isGranted))
+        else if (Membership.IsDenied(id => _votes.TryGetValue(id, out var isGranted) && !isGranted))
         {
             BecomeFollower(Term, MemberId.None, RoleCause.ElectionLost, MemberId.None);
         }
     }
 
-    private bool HasWon() => _memberships.Latest.IsQuorum(HasGranted);
+    private bool HasWon() => Membership.IsQuorum(HasGranted);
 
     private ImmutableArray<MemberId> Supporters() => [.. _votes.Where(vote => vote.Value).Select(vote => vote.Key)];
 

@@ -90,7 +90,7 @@ internal sealed partial class RaftCore
         {
             if (!IsKnown(introduction.From)) return;
             if (introduction.Phase != FoundingPhase.Proven) Send(IntroductionTo(introduction.From));
-            else if (_memberships.Latest.Find(introduction.From) is not { Incarnation: 0 }) return;
+            else if (Membership.Find(introduction.From) is not { Incarnation: 0 }) return;
             if (IsFromOtherAddress(introduction)) return;
             Bind(introduction.From, introduction.Incarnation, introduction.Contact);
             return;
@@ -143,7 +143,7 @@ internal sealed partial class RaftCore
     /// node of another cluster with the same names, and binding it would take the vote away from the real member.
     /// </summary>
     private bool IsFromOtherAddress(Introduction introduction) =>
-        _memberships.Latest.Find(introduction.From) is { Incarnation: > 0, Contact.PeerAddress: { Length: > 0 } stored }
+        Membership.Find(introduction.From) is { Incarnation: > 0, Contact.PeerAddress: { Length: > 0 } stored }
         && introduction.Contact?.PeerAddress != stored
         && FindProgress(introduction.From)?.Incarnation != introduction.Incarnation;
 
@@ -156,17 +156,17 @@ internal sealed partial class RaftCore
     /// <summary>
     /// Whether this member has been added but not bound yet. It keeps introducing itself, because the leader may not know its name.
     /// </summary>
-    private bool IsUnbound => _memberships.Latest.Find(Self) is { Incarnation: 0 };
+    private bool IsUnbound => Membership.Find(Self) is { Incarnation: 0 };
 
     /// <summary>Whether the log binds a later incarnation of this member. If so, this node must no longer vote.</summary>
-    private bool IsSuperseded => _memberships.Latest.GetIncarnation(Self) > _options.Incarnation;
+    private bool IsSuperseded => Membership.GetIncarnation(Self) > _options.Incarnation;
 
     /// <summary>
     /// Whether this node or the candidate runs on a data directory that has been replaced. A member running on both its old and its new
     /// directory would otherwise have two votes. A higher incarnation is accepted, because this node may not have its binding entry yet.
     /// </summary>
     private bool UsesOldIncarnation(RequestVote request) =>
-        IsSuperseded || request.Incarnation < _memberships.Latest.GetIncarnation(request.From);
+        IsSuperseded || request.Incarnation < Membership.GetIncarnation(request.From);
 
     /// <summary>
     /// Learns the initial members from a member that can already vote. If the list lacks this node's incarnation, this data directory is a
@@ -196,14 +196,8 @@ internal sealed partial class RaftCore
             .. _options.Members.Select(id => new Voter(
                 id, id == Self ? _options.Incarnation : Math.Max(_introductions[id].Incarnation, PreparedIncarnation(id)))),
         ];
-        if (!FoundingView.AsSpan().SequenceEqual(view.AsSpan())) ChangeState(_state with { Founding = view });
-        foreach (var introduction in _introductions.Values)
-        {
-            var agrees = introduction.Phase == FoundingPhase.Prepared && introduction.View.AsSpan().SequenceEqual(view.AsSpan());
-            if (!agrees) return;
-        }
-
-        FoundCluster(view);
+        ChangeState(_state with { Founding = view });
+        if (_introductions.Values.All(other => other.Phase == FoundingPhase.Prepared && other.View.SequenceEqual(view))) FoundCluster(view);
     }
 
     /// <summary>Returns the member's incarnation in the stored list of initial members, or zero.</summary>
@@ -225,9 +219,9 @@ internal sealed partial class RaftCore
     /// </summary>
     private void Bind(MemberId id, ulong incarnation, MemberContact? reportedContact)
     {
-        if (Role != Role.Leader || !_transferTo.IsNone || !IsSettled || !HasCommittedInTerm) return;
-        if (_memberships.Latest.Find(id) is not { } member || incarnation <= member.Incarnation) return;
-        AppendConfiguration(_memberships.Latest.Bind(id, incarnation).Select(
+        if (!AcceptsProposals || !IsSettled || !HasCommittedInTerm) return;
+        if (Membership.Find(id) is not { } member || incarnation <= member.Incarnation) return;
+        AppendConfiguration(Membership.Bind(id, incarnation).Select(
             each => each.Id == id ? each with { Contact = MergeContact(each, reportedContact) } : each));
     }
 

@@ -35,7 +35,7 @@ internal sealed partial class RaftCore
         // After a restore from a backup, a "rollback fence" supplies a command that skips the revisions which the lost history may have
         // used. That command replaces the no-op, so that no linearizable read is served before the skip.
         var fence = FindRollbackFence();
-        if (_memberships.LatestIndex == 0) AppendConfiguration(_memberships.Latest);
+        if (MembershipIndex == 0) AppendConfiguration(Membership);
         else if (fence is null) AppendOwn(EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
         if (fence is not null) AppendOwn(EntryKind.Command, fence.CreateSkipCommand(mayBeMove: !IsFreshlyRestored));
     }
@@ -96,7 +96,7 @@ internal sealed partial class RaftCore
             Session = follower.Session,
             Founding = Fingerprint,
             CommitTerm = commitIndex >= _log.BaseIndex ? _log.TermAt(commitIndex) : 0,
-            KnownIncarnation = Math.Max(follower.Incarnation, _memberships.Latest.GetIncarnation(follower.Id)),
+            KnownIncarnation = Math.Max(follower.Incarnation, Membership.GetIncarnation(follower.Id)),
             Priority = _options.Priority,
         });
     }
@@ -172,7 +172,7 @@ internal sealed partial class RaftCore
         // A member that was removed and added again with the same data directory can still vote, but the configuration has no incarnation
         // for it. Normally the leader waits for the member's Introduction message, which also carries its name. If the name is already
         // known, the leader binds the incarnation now.
-        if (canVote && _memberships.Latest.Find(reply.From) is { Incarnation: 0, Contact.Name.Length: > 0 })
+        if (canVote && Membership.Find(reply.From) is { Incarnation: 0, Contact.Name.Length: > 0 })
             Bind(reply.From, reply.Incarnation, null);
         return follower;
     }
@@ -193,7 +193,7 @@ internal sealed partial class RaftCore
     {
         if (_now < _quorumDeadline) return;
         _quorumDeadline = _now + _options.ElectionTimeout / 4;
-        if (!HasHealthyMajority(_memberships.Latest)) BecomeFollower(Term, MemberId.None, RoleCause.QuorumLost, MemberId.None);
+        if (!HasHealthyMajority(Membership)) BecomeFollower(Term, MemberId.None, RoleCause.QuorumLost, MemberId.None);
     }
 
     /// <summary>
@@ -201,7 +201,7 @@ internal sealed partial class RaftCore
     /// quorums. Only then can the cluster safely tolerate the loss of a voter's disk.
     /// </summary>
     public bool AreAllVotersHealthy(TimeSpan now) => Role == Role.Leader && OtherVoters().All(id =>
-        FindProgress(id) is { } follower && CountsForQuorum(follower) && now - follower.LastHeard < _options.ElectionTimeout
+        FindCounted(id) is { } follower && now - follower.LastHeard < _options.ElectionTimeout
         && follower.HasCaughtUp(_log.LastIndex, now, _options.ElectionTimeout));
 
     /// <summary>
@@ -209,5 +209,8 @@ internal sealed partial class RaftCore
     /// knows that this entry is committed. A follower therefore never helps commit the entry that gives it a vote.
     /// </summary>
     public bool CountsForQuorum(Progress follower) =>
-        follower.CanVote && follower.Incarnation == _memberships.Latest.GetIncarnation(follower.Id);
+        follower.CanVote && follower.Incarnation == Membership.GetIncarnation(follower.Id);
+
+    /// <summary>Returns a follower's progress, or null unless the follower counts toward a quorum.</summary>
+    private Progress? FindCounted(MemberId id) => FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower : null;
 }

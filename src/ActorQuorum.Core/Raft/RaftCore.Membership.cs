@@ -22,7 +22,7 @@ internal sealed partial class RaftCore
     private ConfigurationInUse? _reportedConfiguration;
 
     /// <summary>Whether the latest configuration is committed and not joint, so that the next change can begin.</summary>
-    private bool IsSettled => _memberships.LatestIndex <= CommitIndex && !_memberships.Latest.IsJoint;
+    private bool IsSettled => MembershipIndex <= CommitIndex && !Membership.IsJoint;
 
     /// <summary>
     /// Raft §6 and the 2015 correction to dissertation §4.1: a leader must commit an entry in its own term before it changes the
@@ -32,7 +32,7 @@ internal sealed partial class RaftCore
 
     private void OnChangeMembers(ChangeMembers request)
     {
-        if (Role != Role.Leader || !_transferTo.IsNone)
+        if (!AcceptsProposals)
         {
             RejectChange(request, MembershipRejection.NotLeader, "this member is not the leader");
             return;
@@ -61,14 +61,15 @@ internal sealed partial class RaftCore
         }
 
         // A leader transfers leadership before it is removed, so that the cluster is not left without a leader. The request is then retried
-        // on the new leader.
-        if (!next.Voters.Any(voter => voter.Id == Self)) HandOverBefore(request, next);
-        else BeginChange(request.RequestId, next);
+        // on the new leader. If no successor is available, the removal begins immediately.
+        if (!next.Voters.Any(voter => voter.Id == Self)) OnHandOver(next);
+        if (_transferTo.IsNone) BeginChange(request.RequestId, next);
+        else _deferredChange = request;
     }
 
     private MembershipPlan PlanChange(MembershipChange change)
     {
-        var plan = MembershipPlan.For(_memberships.Latest, change, _log.LastIndex + 1);
+        var plan = MembershipPlan.For(Membership, change, _log.LastIndex + 1);
         if (plan.Next is not { IsJoint: true } next) return plan;
         if (change is PromoteMembers promote && RejectIfLagging(promote.Members) is { } refusal) return refusal;
         if (HasHealthyMajority(next)) return plan;
@@ -80,16 +81,6 @@ internal sealed partial class RaftCore
         return new(
             null, MembershipRejection.NoMajority,
             "the leader cannot reach a majority of the new voters, so the change could never complete");
-    }
-
-    /// <summary>
-    /// Starts a leadership transfer, and defers this leader's own removal. If no successor is available, the removal begins immediately.
-    /// </summary>
-    private void HandOverBefore(ChangeMembers request, Membership next)
-    {
-        OnHandOver(next);
-        if (_transferTo.IsNone) BeginChange(request.RequestId, next);
-        else _deferredChange = request;
     }
 
     /// <summary>
@@ -127,24 +118,18 @@ internal sealed partial class RaftCore
     /// </summary>
     private void AdvanceMembership()
     {
-        if (Role != Role.Leader || _memberships.LatestIndex > CommitIndex || !HasCommittedInTerm) return;
-        var latest = _memberships.Latest;
+        if (Role != Role.Leader || MembershipIndex > CommitIndex || !HasCommittedInTerm) return;
+        var latest = Membership;
         if (latest.IsJoint)
         {
             AppendConfiguration(MembershipPlan.LeaveJoint(latest));
             return;
         }
 
-        CompleteChange();
+        if (_changeRequest is { } requestId) _effects.ChangesDone.Add(new(requestId, latest));
+        _changeRequest = null;
         if (!latest.IsVoter(Self)) LeaveCluster();
         else if (_transferTo.IsNone) AdvancePromotions();
-    }
-
-    private void CompleteChange()
-    {
-        if (_changeRequest is not { } requestId) return;
-        _changeRequest = null;
-        _effects.ChangesDone.Add(new(requestId, _memberships.Latest));
     }
 
     /// <summary>
@@ -153,7 +138,7 @@ internal sealed partial class RaftCore
     private void LeaveCluster()
     {
         BroadcastHeartbeat();
-        if (BestSuccessor(_memberships.Latest) is { } successor)
+        if (BestSuccessor(Membership) is { } successor)
             Send(new TimeoutNow(_options.Group, Self, successor.Id, Term, _options.Incarnation));
         BecomeFollower(Term, MemberId.None, RoleCause.Detached, MemberId.None);
     }
@@ -185,7 +170,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private void UpdateFollowers()
     {
-        var latest = _memberships.Latest;
+        var latest = Membership;
         var followers = new List<Progress>();
         foreach (var member in latest.Members)
             if (member.Id != Self)
@@ -193,7 +178,7 @@ internal sealed partial class RaftCore
         foreach (var follower in _followers)
         {
             if (latest.Find(follower.Id) is not null) continue;
-            follower.MarkRemoved(_memberships.LatestIndex, _now + (_options.ElectionTimeout * RemovalNoticeTimeouts));
+            follower.MarkRemoved(MembershipIndex, _now + (_options.ElectionTimeout * RemovalNoticeTimeouts));
             followers.Add(follower);
         }
 
@@ -225,7 +210,7 @@ internal sealed partial class RaftCore
     /// Whether a quorum of the new configuration is reachable and able to vote. Otherwise the cluster could never leave joint consensus.
     /// </summary>
     private bool HasHealthyMajority(Membership next) =>
-        next.IsQuorum(id => id == Self || (FindProgress(id) is { } follower && CountsForQuorum(follower) && IsReachable(follower)));
+        next.IsQuorum(id => id == Self || (FindCounted(id) is { } follower && IsReachable(follower)));
 
     private bool IsReachable(Progress follower) => _now - follower.LastHeard < _options.ElectionTimeout;
 
@@ -236,25 +221,20 @@ internal sealed partial class RaftCore
     /// </summary>
     public bool CanCampaign =>
         _installing is null && !IsSuperseded && !_hasLostEntries
-        && (_memberships.Latest.IsVoter(Self) || _memberships.CommittedAt(CommitIndex).IsVoter(Self));
+        && (Membership.IsVoter(Self) || _memberships.CommittedAt(CommitIndex).IsVoter(Self));
 
-    private bool IsMember(MemberId id) => _memberships.Latest.Find(id) is not null;
+    private bool IsMember(MemberId id) => Membership.Find(id) is not null;
 
-    private IEnumerable<MemberId> Others() => _memberships.Latest.Members.Select(member => member.Id).Where(id => id != Self);
+    private IEnumerable<MemberId> Others() => Membership.Members.Select(member => member.Id).Where(id => id != Self);
 
-    private IEnumerable<MemberId> OtherVoters()
-    {
-        foreach (var member in _memberships.Latest.Members)
-            if (member.Id != Self && !member.IsLearner)
-                yield return member.Id;
-    }
+    private IEnumerable<MemberId> OtherVoters() => Others().Where(Membership.IsVoter);
 
     /// <summary>
     /// Adds the configuration to the effects if it, its commit state or the number of removed members still being notified has changed.
     /// </summary>
     private void ReportConfiguration()
     {
-        var (latest, isCommitted) = (_memberships.Latest, _memberships.LatestIndex <= CommitIndex);
+        var (latest, isCommitted) = (Membership, MembershipIndex <= CommitIndex);
         var departing = 0;
         foreach (var follower in _followers)
             if (follower.RemovalIndex > 0)

@@ -24,7 +24,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private void AdvancePromotions()
     {
-        foreach (var member in _memberships.Latest.Members)
+        foreach (var member in Membership.Members)
         {
             if (!member.IsPending) continue;
             if (!_waitingSince.TryGetValue(member.Session, out var since)) _waitingSince[member.Session] = since = _now;
@@ -41,7 +41,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private bool TryPromote(ClusterMember pending, bool isAlone)
     {
-        var latest = _memberships.Latest;
+        var latest = Membership;
         foreach (var member in latest.Members)
             if (IsIncluded(member) && !IsCaughtUp(member.Id))
                 return false;
@@ -55,14 +55,14 @@ internal sealed partial class RaftCore
 
     /// <summary>Leaves the members of a group as learners. A zero timeout means that no promotion is pending.</summary>
     private void CancelPromotion(long session) =>
-        AppendConfiguration(_memberships.Latest.Select(
+        AppendConfiguration(Membership.Select(
             member => member.Session == session ? member with { Timeout = TimeSpan.Zero } : member));
 
     /// <summary>
     /// Whether a learner can become a voter without delaying commits: it is reachable, is eligible to vote, and keeps up with the log.
     /// </summary>
     private bool IsCaughtUp(MemberId id) =>
-        FindProgress(id) is { } follower && CountsForQuorum(follower) && IsReachable(follower)
+        FindCounted(id) is { } follower && IsReachable(follower)
         && follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout);
 
     /// <summary>Returns a rejection for the first learner that has not caught up, or null if all have.</summary>

@@ -51,8 +51,8 @@ internal sealed partial class RaftCore
     /// such a read therefore needs no round.
     /// </summary>
     private bool IsQuorumWith(ReadWitness witness) =>
-        witness.Term == Term && FindProgress(witness.Member) is { } follower && follower.Incarnation == witness.Incarnation
-        && CountsForQuorum(follower) && _memberships.Latest.IsQuorum(id => id == Self || id == witness.Member);
+        witness.Term == Term && FindCounted(witness.Member)?.Incarnation == witness.Incarnation
+        && Membership.IsQuorum(id => id == Self || id == witness.Member);
 
     /// <summary>
     /// Raft §8: a leader knows the commit index only after it has committed an entry in its own term. It must also confirm its
@@ -77,7 +77,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private void SendReadRound()
     {
-        if (_now >= _nextFullReadRound || _now >= _heartbeatDeadline || !_memberships.Latest.IsQuorum(ConfirmsReads))
+        if (_now >= _nextFullReadRound || _now >= _heartbeatDeadline || !Membership.IsQuorum(ConfirmsReads))
         {
             _nextFullReadRound = _now + _options.Heartbeat;
             BroadcastHeartbeat();
@@ -91,8 +91,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>Whether a member is among those that confirmed the previous read round, counting the leader itself.</summary>
-    private bool ConfirmsReads(MemberId id) =>
-        id == Self || (FindProgress(id) is { HasConfirmedLastReads: true } follower && CountsForQuorum(follower));
+    private bool ConfirmsReads(MemberId id) => id == Self || FindCounted(id) is { HasConfirmedLastReads: true };
 
     /// <summary>Sends a round to all followers if the round in progress relied on a follower whose connection was lost.</summary>
     private void AskOthersToConfirmReads(Progress lost)
@@ -110,9 +109,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>Returns the latest heartbeat round that a quorum has acknowledged. Earlier rounds are implicitly confirmed.</summary>
-    private long ConfirmedRound() =>
-        _memberships.Latest.GetQuorumIndex(id =>
-            id == Self ? _round : FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower.ConfirmedRound : 0);
+    private long ConfirmedRound() => Membership.GetQuorumIndex(id => id == Self ? _round : FindCounted(id)?.ConfirmedRound ?? 0);
 
     private void RejectReads()
     {

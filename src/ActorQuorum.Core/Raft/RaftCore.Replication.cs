@@ -237,7 +237,8 @@ internal sealed partial class RaftCore
     {
         if (follower.IsSnapshotting)
         {
-            CheckSnapshot(follower);
+            // Probe a follower that has not confirmed the installation in time.
+            if (_now >= follower.InstallDeadline) follower.EndSnapshot(_now);
         }
         else if (follower.IsProbing)
         {

@@ -130,12 +130,6 @@ internal sealed partial class RaftCore
         if (follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout)) follower.MarkCaughtUp();
     }
 
-    /// <summary>Probes a follower that has not confirmed the installation in time.</summary>
-    private void CheckSnapshot(Progress follower)
-    {
-        if (follower.IsSnapshotting && _now >= follower.InstallDeadline) follower.EndSnapshot(_now);
-    }
-
     /// <summary>
     /// Handles a snapshot from the leader (Raft §7, figure 13). If its last entry is already committed or in the log, the snapshot is only
     /// acknowledged, and the log is kept. It is installed anyway if the state machine is corrupt or cannot apply its next entry. A snapshot

@@ -80,8 +80,8 @@ internal sealed partial class RaftCore
         if (!isPause || _now < _nextGrace) return;
         _nextGrace = _now + _options.ElectionTimeout * 2;
         _graceEnd = _now + _options.ElectionTimeout;
-        if (_electionDeadline < _graceEnd) _electionDeadline = _graceEnd;
-        if (_quorumDeadline < _graceEnd) _quorumDeadline = _graceEnd;
+        _electionDeadline = TimeSpan.Max(_electionDeadline, _graceEnd);
+        _quorumDeadline = TimeSpan.Max(_quorumDeadline, _graceEnd);
 
         // Do not count the pause toward the timeout for a hung disk.
         if (_diskLastHeard <= _lastTick) _diskLastHeard += _now - _lastTick;

@@ -17,7 +17,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private void OnHandOver(Membership membership, MemberId successor = default)
     {
-        if (Role != Role.Leader || !_transferTo.IsNone || BestSuccessor(membership, successor) is not { } best) return;
+        if (!AcceptsProposals || BestSuccessor(membership, successor) is not { } best) return;
         _transferTo = best.Id;
         _isTransferSent = false;
         _transferDeadline = _now + _options.ElectionTimeout;
@@ -55,7 +55,7 @@ internal sealed partial class RaftCore
     private void CheckDisk()
     {
         if (WasRecentlyPaused) _slowDiskDetector.Restart();
-        if (_slowDiskDetector.CheckLeader(_now) || IsDiskHung) OnHandOver(_memberships.Latest);
+        if (_slowDiskDetector.CheckLeader(_now) || IsDiskHung) OnHandOver(Membership);
     }
 
     private void CheckTransfer()

@@ -79,7 +79,7 @@ internal sealed partial class RaftCore
     private bool DependsOnCopy()
     {
         if (!IsCopy && _copies.Count == 0) return false;
-        return !_memberships.Latest.IsQuorum(id => HasGranted(id) && !RunsOnUnconfirmedCopy(id)) && !OtherVoters().All(HasGranted);
+        return !Membership.IsQuorum(id => HasGranted(id) && !RunsOnUnconfirmedCopy(id)) && !OtherVoters().All(HasGranted);
     }
 
     /// <summary>
@@ -92,7 +92,7 @@ internal sealed partial class RaftCore
     /// </remarks>
     private IRollbackFence? FindRollbackFence()
     {
-        var mayLackEntries = IsFreshlyRestored || _memberships.Latest.IsQuorum(id => !HasGranted(id) || RunsOnCopy(id));
+        var mayLackEntries = IsFreshlyRestored || Membership.IsQuorum(id => !HasGranted(id) || RunsOnCopy(id));
         return mayLackEntries ? _options.RollbackFence : null;
     }
 

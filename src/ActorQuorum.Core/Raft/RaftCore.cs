@@ -126,7 +126,7 @@ internal sealed partial class RaftCore
             case EntryUnusable unusable: OnEntryUnusable(unusable); break;
             case Applied applied: OnApplied(applied); break;
             case Unreachable unreachable: OnUnreachable(unreachable); break;
-            case HandOver(var successor): OnHandOver(_memberships.Latest, successor); break;
+            case HandOver(var successor): OnHandOver(Membership, successor); break;
             case ChangeMembers change: OnChangeMembers(change); break;
             case SnapshotTaken taken: OnSnapshotTaken(taken); break;
             case SnapshotSent sent: OnSnapshotSent(sent); break;

@@ -76,7 +76,7 @@ internal sealed partial class VotingCore
     /// <summary>Sends beats if the announced state has changed or a heartbeat is due. Called once per batch of inputs.</summary>
     private void SendBeats()
     {
-        if (_leaving is not null || _isStopped) return;
+        if (IsLeaving) return;
         var hasChanged = CurrentAnnouncement != _announced;
         if (hasChanged && (_isUrgent || _now - _lastBeats >= MinPause)) SendBeats(TimeSpan.Zero);
         if (_now < _nextBeat) return;

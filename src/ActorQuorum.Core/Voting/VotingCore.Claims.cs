@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
@@ -44,12 +43,9 @@ internal sealed partial class VotingCore
     /// </summary>
     private Roster CreateInitialRoster(long counter)
     {
-        var entries = ImmutableArray.CreateBuilder<RosterEntry>();
-        entries.Add(new(Self, _sequence));
-        foreach (var peer in _peers.Values)
-            if (IsElector(peer) && (peer.IsLive || !HasRestarted(peer))) entries.Add(new(peer.Member, peer.LastSequence));
-        entries.Sort(static (one, other) => one.Id.CompareTo(other.Id));
-        return new(new(counter, 1), entries.ToImmutable(), []);
+        var others = _peers.Values.Where(peer => IsElector(peer) && (peer.IsLive || !HasRestarted(peer)))
+            .Select(peer => new RosterEntry(peer.Member, peer.LastSequence));
+        return new(new(counter, 1), [.. others.Append(new(Self, _sequence)).OrderBy(entry => entry.Id)], []);
     }
 
     /// <summary>Becomes master if a majority has accepted the claim, or abandons the claim if it is outdated.</summary>
@@ -77,7 +73,7 @@ internal sealed partial class VotingCore
     private bool IsAcceptedByMajority() =>
         _roster.IsMajority(
             id => id == Self.Id
-                || (_peers.TryGetValue(id, out var peer) && peer.Last is { } last && last.Epoch == _epoch && last.Master == Self.Id),
+                || (_peers.GetValueOrDefault(id)?.Last is { } last && last.Epoch == _epoch && last.Master == Self.Id),
             IsExcluded);
 
     /// <summary>
@@ -169,7 +165,7 @@ internal sealed partial class VotingCore
         foreach (var entry in roster.Members)
         {
             if (entry.Id == Self.Id || _departed.ContainsKey(entry.Id)) continue;
-            var peer = _peers.TryGetValue(entry.Id, out var known) ? known : AddMember(entry.Member, roster);
+            var peer = _peers.GetValueOrDefault(entry.Id) ?? AddMember(entry.Member, roster);
             var former = _roster.Find(entry.Id);
             if (former is null) peer.ExpectedAt = _now;
             if (former?.Since != entry.Since) peer.RosteredAt = _now;

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
@@ -22,7 +23,7 @@ internal sealed partial class VotingCore
     private TimeSpan _fullReportedAt = Peer.Never;
 
     /// <summary>How long to keep the connection to a node that said goodbye, because it may repeat its goodbye.</summary>
-    private TimeSpan ReleaseAfter => _options.LostAfter > s_minRelease ? _options.LostAfter : s_minRelease;
+    private TimeSpan ReleaseAfter => TimeSpan.Max(_options.LostAfter, s_minRelease);
 
     private bool IsFull => _peers.Count + 1 >= _options.MaxMembers;
 
@@ -94,11 +95,6 @@ internal sealed partial class VotingCore
         _isDirty = true;
     }
 
-    private void OnContactList(ContactList list)
-    {
-        foreach (var member in list.Contacts) AddContact(member, isGossip: true);
-    }
-
     private void CompareContacts(Peer peer, Beat beat)
     {
         if (beat.ContactsHash == _contactsHash + Self.Id.Value) peer.ContactsPause = s_minContactsPause;
@@ -108,10 +104,10 @@ internal sealed partial class VotingCore
     private void SendContacts(Peer peer)
     {
         peer.ContactsSentAt = _now;
-        peer.ContactsPause = peer.ContactsPause < s_minContactsPause ? s_minContactsPause : peer.ContactsPause * 2;
-        if (peer.ContactsPause > s_maxContactsPause) peer.ContactsPause = s_maxContactsPause;
-        VotingMember[] contacts = [.. _peers.Values.Where(other => other.IsLive && other != peer).Select(other => other.Member)];
-        if (contacts.Length > 0) _effects.Messages.Add(new ContactList(Self.Id, peer.Id, [.. contacts]));
+        peer.ContactsPause = TimeSpan.Clamp(peer.ContactsPause * 2, s_minContactsPause, s_maxContactsPause);
+        ImmutableArray<VotingMember> contacts =
+            [.. _peers.Values.Where(other => other.IsLive && other != peer).Select(other => other.Member)];
+        if (contacts.Length > 0) _effects.Messages.Add(new ContactList(Self.Id, peer.Id, contacts));
     }
 
     /// <summary>

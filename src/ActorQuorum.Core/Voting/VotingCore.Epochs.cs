@@ -53,10 +53,7 @@ internal sealed partial class VotingCore
     /// How long the promise to follow the master lasts after its last message. The master's setting applies if it is longer than this
     /// node's, because such a master also has a longer lease.
     /// </summary>
-    private TimeSpan PromisedTime =>
-        _peers.TryGetValue(_epochOwner, out var master) && master.Last is { } beat && beat.LostAfter > _options.LostAfter
-            ? beat.LostAfter
-            : _options.LostAfter;
+    private TimeSpan PromisedTime => TimeSpan.Max(_options.LostAfter, _peers.GetValueOrDefault(_epochOwner)?.Last?.LostAfter ?? default);
 
     private bool IsActingNow => !_actingEpoch.IsNone;
 

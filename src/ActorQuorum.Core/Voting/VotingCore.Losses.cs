@@ -144,8 +144,8 @@ internal sealed partial class VotingCore
     /// <summary>Whether the peer has never connected, but is still within its grace period and does not count as lost.</summary>
     private bool IsExpected(Peer peer)
     {
-        var since = peer.ExpectedAt > _silenceFloor ? peer.ExpectedAt : _silenceFloor;
-        return !peer.WasLive && _now - since < (_options.Discovery > _options.LostAfter ? _options.Discovery : _options.LostAfter);
+        var since = TimeSpan.Max(peer.ExpectedAt, _silenceFloor);
+        return !peer.WasLive && _now - since < TimeSpan.Max(_options.Discovery, _options.LostAfter);
     }
 
     // Handles being in the minority (no more live members than lost ones), before any votes are counted. Returns true if the node has begun

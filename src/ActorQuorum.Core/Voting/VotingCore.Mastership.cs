@@ -40,7 +40,7 @@ internal sealed partial class VotingCore
         foreach (var id in members)
         {
             if (id == Self.Id) _followedAt.Add(_now);
-            else if (!IsExcluded(id)) _followedAt.Add(_peers.TryGetValue(id, out var peer) ? peer.FollowedAt : Peer.Never);
+            else if (!IsExcluded(id)) _followedAt.Add(_peers.GetValueOrDefault(id)?.FollowedAt ?? Peer.Never);
         }
 
         _followedAt.Sort();

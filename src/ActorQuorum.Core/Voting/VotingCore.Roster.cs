@@ -78,7 +78,7 @@ internal sealed partial class VotingCore
 
     /// <summary>Whether a member follows this master and has the current version of the roster.</summary>
     private bool HoldsRoster(MemberId id) =>
-        id == Self.Id || (_peers.TryGetValue(id, out var peer) && peer.Last is { } last && IsFollower(last) && last.Stamp == _roster.Stamp);
+        id == Self.Id || (_peers.GetValueOrDefault(id)?.Last is { } last && IsFollower(last) && last.Stamp == _roster.Stamp);
 
     /// <summary>
     /// Starts a change that removes departed members and adds those that ask to join. Does nothing if there are none. If a joining node's
@@ -107,9 +107,8 @@ internal sealed partial class VotingCore
             return;
         }
 
-        members.Sort(static (one, other) => one.Id.CompareTo(other.Id));
         ImmutableArray<MemberId> before = [.. _roster.Members.Where(entry => !IsObsolete(entry)).Select(entry => entry.Id)];
-        _roster = new(NextStamp, [.. members], before);
+        _roster = new(NextStamp, [.. members.OrderBy(entry => entry.Id)], before);
         RenewLease();
     }
 

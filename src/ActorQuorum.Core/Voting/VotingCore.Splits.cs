@@ -22,7 +22,7 @@ internal sealed partial class VotingCore
     {
         if (undecided > 0 || _votesByCandidate.Count < 2 || _now - _settledSince < SplitTimeout) return;
         if (!VotesInFormation && (_now - _startedAt < _options.Discovery || !OldestElectingFormation().IsNone)) return;
-        var order = new CandidateOrder(AllUseSameMetric() ? _options.Metric : VotingMetric.EarliestBirth);
+        var order = AllUseSameMetric() ? _order : s_byBirth;
         var winner = _vote;
         foreach (var (candidate, votes) in _votesByCandidate)
         {
@@ -42,7 +42,7 @@ internal sealed partial class VotingCore
         _peers.Values.Where(peer => peer.IsLive && IsElector(peer)).All(peer => peer.Last!.Metric == _options.Metric);
 
     private VotingMember? FindMember(MemberId id) =>
-        id == Self.Id ? Self : _peers.TryGetValue(id, out var peer) ? peer.Member : _roster.Find(id)?.Member;
+        id == Self.Id ? Self : _peers.GetValueOrDefault(id)?.Member ?? _roster.Find(id)?.Member;
 
     /// <summary>
     /// Stops this node, or makes it leave its formation and abstain. Advancing <see cref="_openSince"/> invalidates its entries in other

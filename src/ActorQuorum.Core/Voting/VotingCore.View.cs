@@ -21,21 +21,13 @@ internal readonly record struct MemberView(VotingMember Member, MemberState Stat
 // The read-only state of the broadcast election that the node reports to applications and operators.
 internal sealed partial class VotingCore
 {
-    private ImmutableArray<MemberView> _others = [];
-    private bool _areOthersCached;
+    private ImmutableArray<MemberView>? _others;
 
     /// <summary>
     /// The other known nodes, ordered by id, excluding those that said goodbye. The array is cached until <see cref="Decide"/> runs again.
     /// </summary>
-    public ImmutableArray<MemberView> Others
-    {
-        get
-        {
-            if (_areOthersCached) return _others;
-            _areOthersCached = true;
-            return _others = [.. _peers.Values.Where(peer => !_departed.ContainsKey(peer.Id)).Select(ToView)];
-        }
-    }
+    public ImmutableArray<MemberView> Others =>
+        _others ??= [.. _peers.Values.Where(peer => !_departed.ContainsKey(peer.Id)).Select(ToView)];
 
     /// <summary>
     /// The sequence number of this node's latest request to join a formation. Roster entries based on earlier requests are ignored.

@@ -82,7 +82,7 @@ internal sealed partial class VotingCore
     public Participation Participation => _participation;
 
     /// <summary>Whether this node is saying goodbye or has stopped.</summary>
-    public bool IsLeaving => _leaving is not null || _isStopped;
+    public bool IsLeaving => _leaving is not null;
 
     /// <summary>Whether this node acts as master now, and its lease has not expired.</summary>
     public bool IsActing(TimeSpan now) => !_actingEpoch.IsNone && now < _actingUntil;
@@ -113,7 +113,8 @@ internal sealed partial class VotingCore
         if (_isStopped) return _effects;
         if (_isDirty)
         {
-            _isDirty = _areOthersCached = false;
+            _isDirty = false;
+            _others = null;
             Decide();
         }
 
@@ -143,7 +144,9 @@ internal sealed partial class VotingCore
         {
             case Beat beat: OnBeat(peer, beat); break;
             case RosterUpdate update: OnRosterUpdate(peer, update); break;
-            case ContactList update: OnContactList(update); break;
+            case ContactList list:
+                foreach (var member in list.Contacts) AddContact(member, isGossip: true);
+                break;
             case Refusal refusal: OnRejection(peer, refusal); break;
             default: throw new InvalidOperationException($"unknown message {message.GetType().Name}");
         }

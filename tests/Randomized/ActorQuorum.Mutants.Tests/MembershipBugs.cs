@@ -20,14 +20,14 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Membership, "return IsJoint ? Math.Min(index, GetMajorityIndex(Outgoing, getIndex)) : index;", "return index;")),
         Bug("new majority alone elects a leader during joint consensus",
             new Edit(Elections,
-                "private bool HasWon() => _memberships.Latest.IsQuorum(",
-                "private bool HasWon() => new Members.Membership(_memberships.Latest.Voters).IsQuorum(")),
+                "private bool HasWon() => Membership.IsQuorum(",
+                "private bool HasWon() => new Members.Membership(Membership.Voters).IsQuorum(")),
         Bug("old majority alone elects a leader during joint consensus",
             new Edit(Elections,
-                "private bool HasWon() => _memberships.Latest.IsQuorum(",
+                "private bool HasWon() => Membership.IsQuorum(",
                 "private bool HasWon() => "
-                + "new Members.Membership(_memberships.Latest.IsJoint ? _memberships.Latest.Outgoing "
-                + ": _memberships.Latest.Voters).IsQuorum(")),
+                + "new Members.Membership(Membership.IsJoint ? Membership.Outgoing "
+                + ": Membership.Voters).IsQuorum(")),
         Bug("voters changed without joint consensus",
             new Edit(Plan,
                 "member with { IsOutgoing = member.IsVoter, IsVoter = willVote(member),",
@@ -42,22 +42,22 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
                 "private static bool HasCommittedInTerm => true;")),
         Bug("second change starts while the first is in progress",
             new Edit(Changes,
-                "private bool IsSettled => _memberships.LatestIndex <= CommitIndex && !_memberships.Latest.IsJoint;",
+                "private bool IsSettled => MembershipIndex <= CommitIndex && !Membership.IsJoint;",
                 "private static bool IsSettled => true;"),
             new Edit(Changes, "if (!IsSettled || _changeRequest is not null)", "if (!IsSettled)"),
             new Edit(Changes,
-                "if (Role != Role.Leader || _memberships.LatestIndex > CommitIndex || !HasCommittedInTerm) return;",
+                "if (Role != Role.Leader || MembershipIndex > CommitIndex || !HasCommittedInTerm) return;",
                 "if (Role != Role.Leader || !HasCommittedInTerm) return;")),
         Bug("configuration not rolled back with its entry",
             new Edit("src/ActorQuorum.Core/Raft/RaftCore.Replication.cs", "_memberships.TruncatedFrom(index);", "")),
         Bug("removed leader counts itself",
             new Edit("src/ActorQuorum.Core/Raft/RaftCore.Commitment.cs",
-                "_memberships.Latest.GetQuorumIndex(GetMatchIndex)",
-                "(_memberships.Latest.IsVoter(Self) ? _memberships.Latest "
-                + ": _memberships.Latest.With([new(Self, 1) { IsVoter = true }])).GetQuorumIndex(GetMatchIndex)"),
+                "Membership.GetQuorumIndex(GetMatchIndex)",
+                "(Membership.IsVoter(Self) ? Membership "
+                + ": Membership.With([new(Self, 1) { IsVoter = true }])).GetQuorumIndex(GetMatchIndex)"),
 
             // Not a bug: a leader removes itself only if no other node takes over, and this edit makes that case frequent.
-            new Edit(Changes, "OnHandOver(next);", ""))
+            new Edit(Changes, "OnHandOver(next);", "{ }"))
 
             // The bug requires the leader's disk to be faster than a follower's.
             with { Faults = ["Loss", "SlowDisk", "HandOver"] },
@@ -68,7 +68,7 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
                 "if (IsIncluded(member) && !IsCaughtUp(member.Id))",
                 "if (member.Incarnation == ulong.MaxValue)")),
         Bug("leader elected during joint consensus does not finish the change",
-            new Edit(Changes, "if (latest.IsJoint) {", "if (latest.IsJoint && _log.TermAt(_memberships.LatestIndex) == Term) {")),
+            new Edit(Changes, "if (latest.IsJoint) {", "if (latest.IsJoint && _log.TermAt(MembershipIndex) == Term) {")),
         Bug("snapshot's configuration ignored",
             new Edit("src/ActorQuorum.Core/Raft/Log/MembershipHistory.cs",
                 "hasNone = metadata.IsSeed || metadata.Membership.Members.IsEmpty;",

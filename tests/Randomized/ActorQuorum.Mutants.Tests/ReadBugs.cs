@@ -17,14 +17,14 @@ public sealed class ReadBugs(ITestOutputHelper output) : KnownBugs(output)
             with { Nodes = 3, Faults = ["Partition", "Pause"] },
         new Mutant("learners confirm reads",
             new Edit(Reads,
-                "_memberships.Latest.GetQuorumIndex(id =>",
-                "_memberships.Latest.Select(member => "
+                "Membership.GetQuorumIndex(id =>",
+                "Membership.Select(member => "
                 + "member with { IsVoter = member.IsVoter || member.IsLearner }).GetQuorumIndex(id =>"))
             with { Nodes = 3, Changes = true },
         new("read served before an entry of the leader's term is committed",
             new Edit(Reads, "if (!HasCommittedInTerm) return;", "")),
         new Mutant("one follower confirms its read among five voters",
-            new Edit(Reads, "_memberships.Latest.IsQuorum(id => id == Self || id == witness.Member)", "true"))
+            new Edit(Reads, "Membership.IsQuorum(id => id == Self || id == witness.Member)", "true"))
             with { Nodes = 5 },
         new Mutant("read confirmed by an older round",
             new Edit(Reads, "SendReadRound(); _readRound = _round;", "_readRound = _round; SendReadRound();"))

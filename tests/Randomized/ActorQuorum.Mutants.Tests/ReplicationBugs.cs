@@ -71,9 +71,9 @@ public sealed class ReplicationBugs(ITestOutputHelper output) : KnownBugs(output
         new("durable index not lowered by a truncation", new Edit(Log, "DurableIndex = Math.Min(DurableIndex, index - 1);", "")),
         new("entry committed once it is sent to all followers",
             new Edit(Commitment,
-                "_memberships.Latest.GetQuorumIndex(GetMatchIndex)",
+                "Membership.GetQuorumIndex(GetMatchIndex)",
                 "_followers.Length == 0 ? _log.DurableIndex "
-                + ": Math.Max(_memberships.Latest.GetQuorumIndex(GetMatchIndex), _followers.Min(f => f.NextIndex - 1))")),
+                + ": Math.Max(Membership.GetQuorumIndex(GetMatchIndex), _followers.Min(f => f.NextIndex - 1))")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

@@ -29,7 +29,7 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("snapshot verifies the entries after it", "FollowerTrustsOnlyItsLeader", ["StraySnapshot", "Partition"],
             new Edit(Snapshots, "Math.Max(_verifiedIndex, metadata.Index);", "_log.LastIndex;")),
         Bug("vote of a replaced directory counted", "ElectedByMajority", ["OldCopy"],
-            new Edit(Elections, "if (reply.Incarnation != _memberships.Latest.GetIncarnation(reply.From)) return;", "")),
+            new Edit(Elections, "if (reply.Incarnation != Membership.GetIncarnation(reply.From)) return;", "")),
         Bug("new directory keeps a vote in the term that accepts it", "OneVotePerMember", ["Wipe"],
             new Edit(Identity, "Vote = Vote.IsNone ? Leader : Vote,", "")),
         Bug("expiry logged in a later term", "LeaseDecisionsStayInTheirTerm", ["StalledActor"],

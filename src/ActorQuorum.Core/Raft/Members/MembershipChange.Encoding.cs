@@ -51,7 +51,8 @@ internal abstract partial record MembershipChange
         var reader = new ByteReader(bytes);
         change = reader.ReadByte() switch
         {
-            AttachKind => ReadAttach(ref reader),
+            // The timeout is encoded first, and arguments are evaluated in the order in which they are written.
+            AttachKind => new AttachMembers(Timeout: reader.ReadMilliseconds(), Newcomers: ReadNewcomers(ref reader)),
             LearnKind => new AddLearners(ReadNewcomers(ref reader)),
             PromoteKind => new PromoteMembers(ReadIds(ref reader)),
             DetachKind => new DetachMembers(ReadIds(ref reader)),
@@ -60,12 +61,6 @@ internal abstract partial record MembershipChange
         };
         if (!reader.IsDone) change = null;
         return change is not null;
-    }
-
-    private static AttachMembers ReadAttach(ref ByteReader reader)
-    {
-        var timeout = reader.ReadMilliseconds();
-        return new(ReadNewcomers(ref reader), timeout);
     }
 
     private static void WriteNewcomers(ByteWriter writer, ImmutableArray<Newcomer> newcomers)

@@ -65,12 +65,10 @@ internal static class MembershipEncoding
         writer.WriteString(contact.ClientAddress);
     }
 
-    public static MemberContact ReadContact(ref ByteReader reader)
-    {
-        var name = reader.ReadString(MemberContact.MaxTextBytes);
-        var peer = reader.ReadString(MemberContact.MaxTextBytes);
-        return new(name, peer, reader.ReadString(MemberContact.MaxTextBytes));
-    }
+    public static MemberContact ReadContact(ref ByteReader reader) => new(
+        reader.ReadString(MemberContact.MaxTextBytes),
+        reader.ReadString(MemberContact.MaxTextBytes),
+        reader.ReadString(MemberContact.MaxTextBytes));
 
     public static void WriteBinding(ByteWriter writer, Voter member)
     {

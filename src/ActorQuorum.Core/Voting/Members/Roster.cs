@@ -9,8 +9,7 @@ namespace ActorQuorum.Core.Voting.Members;
 /// <param name="Version">Incremented for each change within the epoch.</param>
 internal readonly record struct RosterStamp(long Counter, long Version) : IComparable<RosterStamp>
 {
-    public int CompareTo(RosterStamp other) =>
-        Counter != other.Counter ? Counter.CompareTo(other.Counter) : Version.CompareTo(other.Version);
+    public int CompareTo(RosterStamp other) => (Counter, Version).CompareTo((other.Counter, other.Version));
 }
 
 /// <summary>A member in the roster of its formation.</summary>

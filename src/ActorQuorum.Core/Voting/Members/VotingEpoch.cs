@@ -16,8 +16,7 @@ internal readonly record struct FormationId(long FoundedMs, ulong Salt) : ICompa
 
     public bool IsOlderThan(FormationId other) => CompareTo(other) < 0;
 
-    public int CompareTo(FormationId other) =>
-        FoundedMs != other.FoundedMs ? FoundedMs.CompareTo(other.FoundedMs) : Salt.CompareTo(other.Salt);
+    public int CompareTo(FormationId other) => (FoundedMs, Salt).CompareTo((other.FoundedMs, other.Salt));
 
     public override string ToString() => Salt.ToString("x", CultureInfo.InvariantCulture);
 }
