@@ -32,21 +32,16 @@ internal sealed class AkkaLog : MinimalLogger
     protected override void Log(object message)
     {
         if (message is not LogEvent line) return;
-        if (Volatile.Read(ref _loggers) is not { } loggers)
+        lock (_gate)
         {
-            lock (_gate)
+            if (_loggers is null)
             {
-                if (_loggers is null)
-                {
-                    if (_buffered.Count < MaxBufferedEvents) _buffered.Add(line);
-                    return;
-                }
-
-                loggers = _loggers;
+                if (_buffered.Count < MaxBufferedEvents) _buffered.Add(line);
+                return;
             }
         }
 
-        Write(loggers, line);
+        Write(_loggers, line);
     }
 
     private static void Write(ILoggerFactory loggers, LogEvent line)

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Sources;
 using Akka.Actor;
@@ -47,10 +45,8 @@ internal static class AkkaSettings
     /// </summary>
     public static Config Create(NodeSystemOptions options)
     {
-        var text = new StringBuilder();
-        AppendSocket(text, options);
-        AppendRuntime(text, options);
-        var nodeSettings = ConfigurationFactory.ParseString(text.ToString()).WithFallback(AkkaDefaults.Settings);
+        var text = string.Join('\n', GetSocketSettings(options).Concat(GetRuntimeSettings(options.Runtime)));
+        var nodeSettings = ConfigurationFactory.ParseString(text).WithFallback(AkkaDefaults.Settings);
 
         // Route Akka's own log events to the node's logger factory, which forwards them to the loggers that the user listed in
         // akka.loggers.
@@ -130,11 +126,9 @@ internal static class AkkaSettings
         }
     }
 
-    private static void AppendSocket(StringBuilder text, NodeSystemOptions options)
+    private static IEnumerable<string> GetSocketSettings(NodeSystemOptions options)
     {
-        text.AppendLine(
-            CultureInfo.InvariantCulture,
-            $$"""
+        yield return $$"""
             akka.remote.socket {
               hostname = "{{options.Address.Host}}"
               port = {{options.Address.Port}}
@@ -142,10 +136,9 @@ internal static class AkkaSettings
               send-queue = {{SendQueueBytes(options.Limits)}}b
               insecure = {{(options.IsInsecure ? "on" : "off")}}
             }
-            """);
-        if (options.Listen is not { } listen) return;
-        text.AppendLine(
-            CultureInfo.InvariantCulture, $"akka.remote.socket {{ bind-hostname = \"{listen.Host}\", bind-port = {listen.Port} }}");
+            """;
+        if (options.Listen is { } listen)
+            yield return $"akka.remote.socket {{ bind-hostname = \"{listen.Host}\", bind-port = {listen.Port} }}";
     }
 
     /// <summary>
@@ -161,18 +154,11 @@ internal static class AkkaSettings
         return Math.Min(passBytes + limits.FrameSizeBytes + EnvelopeBytes, SendQueueLimitBytes);
     }
 
-    private static void AppendRuntime(StringBuilder text, NodeSystemOptions options)
+    private static IEnumerable<string> GetRuntimeSettings(NodeRuntime runtime) => runtime switch
     {
-        if (options.Runtime == NodeRuntime.Pool)
-        {
-            foreach (var dispatcher in DispatcherPaths.Append("akka.actor.default-dispatcher").Append("akka.actor.internal-dispatcher"))
-                text.AppendLine(CultureInfo.InvariantCulture, $"{dispatcher}.executor = thread-pool-executor");
-            return;
-        }
-
-        if (options.Runtime != NodeRuntime.Threads) return;
-        foreach (var dispatcher in DispatcherPaths)
-            text.AppendLine(
-                CultureInfo.InvariantCulture, $"{dispatcher}.executor = \"{typeof(ActorThreadExecutor).FullName}, ActorQuorum\"");
-    }
+        NodeRuntime.Pool => DispatcherPaths.Append("akka.actor.default-dispatcher").Append("akka.actor.internal-dispatcher")
+            .Select(path => $"{path}.executor = thread-pool-executor"),
+        NodeRuntime.Threads => DispatcherPaths.Select(path => $"{path}.executor = \"{typeof(ActorThreadExecutor).FullName}, ActorQuorum\""),
+        _ => [],
+    };
 }

@@ -59,6 +59,8 @@ internal sealed class BackgroundTaskContext(ReplicaView replica, Func<TimeSpan> 
         ? replica.FirstMembers.Select(member => member.Id)
         : Membership.Members.Select(member => member.Id);
 
+    public IEnumerable<MemberId> OtherMemberIds => MemberIds.Where(member => member != Self);
+
     /// <summary>
     /// Records a new Raft status. Returns true if this node has just become the leader, in which case all pending callbacks are dropped.
     /// </summary>

@@ -6,6 +6,7 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using Member = ActorQuorum.Etcd.Member;
 
@@ -64,7 +65,7 @@ internal static class ClusterJoiner
         {
             return prepared;
         }
-        catch (Exception e) when (e is CallFailedException or IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception e) when (e.IsIOError || e is CallFailedException or ArgumentException)
         {
             throw new IOException($"{options.Name} cannot join: {e.Message}", e);
         }

@@ -12,7 +12,7 @@ internal sealed class DrainWait(IQuorumNode node, TimeSpan timeout, TimeProvider
     private long _leaderSeenAt = time.GetTimestamp();
 
     /// <summary>How long to keep waiting without a leader. The default is long enough for an election with the default timeouts.</summary>
-    private TimeSpan MaxTimeWithoutLeader { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan MaxTimeWithoutLeader { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Returns the time to allow for a leadership transfer: one election timeout for the transfer and two for the election, within 1 to 10
@@ -20,11 +20,6 @@ internal sealed class DrainWait(IQuorumNode node, TimeSpan timeout, TimeProvider
     /// </summary>
     public static TimeSpan GetTransferTimeout(TimeSpan electionTimeout) =>
         TimeSpan.FromSeconds(Math.Clamp(3 * electionTimeout.TotalSeconds, 1, 10));
-
-    /// <summary>Creates a wait that continues without a leader, because the election is part of the leadership transfer.</summary>
-    public static DrainWait ForLeadershipTransfer(
-        IQuorumNode node, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken) =>
-        new(node, timeout, time, cancellationToken) { MaxTimeWithoutLeader = timeout };
 
     /// <summary>Returns false if the wait ended before the condition was true.</summary>
     public async Task<bool> UntilAsync(Func<bool> condition)

@@ -54,15 +54,12 @@ public sealed class LocalCluster : IAsyncDisposable
     public async Task<QuorumNode> LeaderAsync(CancellationToken cancellationToken = default)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var waits = Nodes.Select(node => WaitForLeadershipAsync(node, cancellation.Token)).ToList();
+        var waits = Nodes.Select(node => WaitForLeadershipAsync(node, cancellation.Token));
         try
         {
-            while (waits.Count > 0)
-            {
-                var completed = await Task.WhenAny(waits).ConfigureAwait(false);
-                if (await completed.ConfigureAwait(false) is { } leader) return leader;
-                waits.Remove(completed);
-            }
+            await foreach (var completed in Task.WhenEach(waits).ConfigureAwait(false))
+                if (await completed.ConfigureAwait(false) is { } leader)
+                    return leader;
 
             throw new InvalidOperationException("There is no leader, because all nodes have stopped.");
         }

@@ -30,7 +30,9 @@ public sealed partial class QuorumNode
 
             // Keep running until a new leader is known, because the successor may need this node's vote.
             _ = HandOverAsync(timeout);
-            await DrainWait.ForLeadershipTransfer(this, timeout, _services.Time, cancellationToken)
+
+            // The wait continues without a leader, because the election is part of the transfer.
+            await new DrainWait(this, timeout, _services.Time, cancellationToken) { MaxTimeWithoutLeader = timeout }
                 .UntilAsync(() => Status is { Leader.IsNone: false } status && status.Leader != status.Self.Id).ConfigureAwait(false);
             if (IsLeader && ReachesQuorum && !cancellationToken.IsCancellationRequested)
                 _services.Logger.LogWarning(

@@ -147,7 +147,9 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
     private void FlushBatch(MemberId to, Batch batch)
     {
         if (!Send(to, batch)) _unsent.AddRange(batch.Forwards);
-        batch.Clear();
+        batch.Forwards.Clear();
+        batch.Replies.Clear();
+        batch.SizeBytes = 0;
     }
 
     private bool Send(MemberId to, Batch batch) => (batch.Forwards.Count, batch.Replies.Count) switch
@@ -165,12 +167,5 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         public List<ForwardReply> Replies { get; } = [];
 
         public int SizeBytes { get; set; }
-
-        public void Clear()
-        {
-            Forwards.Clear();
-            Replies.Clear();
-            SizeBytes = 0;
-        }
     }
 }

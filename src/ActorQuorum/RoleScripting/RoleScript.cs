@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using ActorQuorum.Platform.ChildProcesses;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.RoleScripting;
 
@@ -71,7 +72,7 @@ internal static partial class ScriptCheck
             var head = new byte[HeadBytes];
             return head[..RandomAccess.Read(file, head, 0)];
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
+        catch (Exception e) when (e.IsIOError || e is NotSupportedException)
         {
             return null;
         }

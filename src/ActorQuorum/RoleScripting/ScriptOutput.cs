@@ -86,6 +86,6 @@ internal sealed class ScriptOutput(Action<string> write, TimeProvider time)
     private static string Sanitize(ReadOnlySpan<byte> line)
     {
         var text = Encoding.UTF8.GetString(line).TrimEnd('\r').Replace('\t', ' ');
-        return text.Any(char.IsControl) ? string.Concat(text.Select(c => char.IsControl(c) ? '\ufffd' : c)) : text;
+        return string.Concat(text.Select(c => char.IsControl(c) ? '\ufffd' : c));
     }
 }

@@ -18,26 +18,27 @@ internal sealed class ScriptProcesses
 
     /// <summary>Kills a running script and all its descendants.</summary>
     /// <returns>The ids of the processes that could not be killed.</returns>
-    public Task<int[]> KillAsync(Process script) => CreateTree(script, sparesDaemons: false).KillAsync();
+    public Task<int[]> KillAsync(Process script) => CreateTree(script).KillAsync();
 
     /// <summary>Like <see cref="KillAsync"/>, but sends SIGTERM first.</summary>
-    public Task<int[]> TerminateAsync(Process script) => TerminateAsync(CreateTree(script, sparesDaemons: false));
+    public Task<int[]> TerminateAsync(Process script) => TerminateAsync(CreateTree(script));
 
     /// <summary>Terminates the processes that the script left behind, except for daemons.</summary>
     /// <returns>The ids of the processes that could not be killed.</returns>
-    public Task<int[]> TerminateBackgroundAsync() => TerminateAsync(CreateTree(script: null, sparesDaemons: true));
+    public Task<int[]> TerminateBackgroundAsync() => TerminateAsync(CreateTree(script: null));
 
     private static async Task<int[]> TerminateAsync(ProcessTree tree) =>
         tree.Signal(ProcessEntry.Terminate) == 0 || await tree.WaitAsync(s_grace).ConfigureAwait(false)
             ? []
             : await tree.KillAsync().ConfigureAwait(false);
 
-    private ProcessTree CreateTree(Process? script, bool sparesDaemons)
+    /// <param name="script">The running script, or null after it has exited. Daemons are then spared.</param>
+    private ProcessTree CreateTree(Process? script)
     {
         var self = ProcessEntry.Current;
         return new(
             isRoot: process => (process.Id == script?.Id && !script.HasExited)
                 || (process.StartTime >= self.StartTime && process.HasEnvironmentVariable(EnvironmentVariable, Id)),
-            mustTerminate: process => !process.IsZombie && !(sparesDaemons && process.IsDaemon(self)));
+            mustTerminate: process => !process.IsZombie && !(script is null && process.IsDaemon(self)));
     }
 }

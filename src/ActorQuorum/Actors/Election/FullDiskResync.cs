@@ -37,12 +37,10 @@ internal sealed class FullDiskResync(ReplicaView replica, NodeOptions options, I
     /// </summary>
     private TimeSpan FirstCommitTimeout => options.Election.Timeout;
 
-    private bool IsMaintenanceBlocked => replica.IsMaintenanceBlocked;
-
     /// <summary>Returns whether to drop the leader's entries.</summary>
     public bool ShouldDrop(AppendEntries append, long lastIndex, TimeSpan now)
     {
-        if (_attempt is null && now >= _nextAttempt && IsMaintenanceBlocked) BeginIfWorthIt(lastIndex, now);
+        if (_attempt is null && now >= _nextAttempt && replica.IsMaintenanceBlocked) BeginIfWorthIt(lastIndex, now);
         if (_attempt is not { } attempt) return false;
         if (append.CommitIndex > attempt.CommitIndex)
         {
@@ -52,7 +50,7 @@ internal sealed class FullDiskResync(ReplicaView replica, NodeOptions options, I
 
         // End the attempt if commits have stopped, if this node's log has moved (normally because the snapshot arrived), or if the merge is
         // no longer blocked.
-        if (now >= attempt.EndsAt || lastIndex != attempt.LastIndex || !IsMaintenanceBlocked)
+        if (now >= attempt.EndsAt || lastIndex != attempt.LastIndex || !replica.IsMaintenanceBlocked)
         {
             _attempt = null;
             _nextAttempt = now + s_retryDelay;

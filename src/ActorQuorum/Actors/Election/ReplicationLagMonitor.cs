@@ -14,6 +14,8 @@ namespace ActorQuorum.Actors.Election;
 /// </remarks>
 internal sealed class ReplicationLagMonitor(ReplicaView replica, ProblemRegistry problems)
 {
+    private const string Remedy = "If the lag does not shrink, check that member's log, disk, CPU and network, or reduce the write load.";
+
     public static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(15);
 
     /// <summary>
@@ -46,12 +48,14 @@ internal sealed class ReplicationLagMonitor(ReplicaView replica, ProblemRegistry
         while (now - _recentCommits.Peek().Time >= MaxLag) _overdueIndex = _recentCommits.Dequeue().Index;
         _overdueIndex = Math.Min(_overdueIndex, commitIndex);
         var applied = replica.State.AppliedIndex;
-        Report(ProblemKind.ApplyingBehind, applied >= _overdueIndex || replica.IsStartingSlowly
+        var ownLag = applied >= _overdueIndex || replica.IsStartingSlowly
             ? null
-            : $"{replica.Name} is more than {MaxLag.TotalSeconds} s behind: it has not applied {commitIndex - applied} entries.");
-        Report(ProblemKind.FollowersBehind, FindBehind(commitIndex, followers, now) is [_, ..] behind
+            : $"{replica.Name} is more than {MaxLag.TotalSeconds} s behind: it has not applied {commitIndex - applied} entries.";
+        problems.SetOrClear(ProblemKind.ApplyingBehind, ownLag, Remedy);
+        var followerLag = FindBehind(commitIndex, followers, now) is [_, ..] behind
             ? $"The leader {replica.Name} has followers that are more than {MaxLag.TotalSeconds} s behind: {string.Join(", ", behind)}."
-            : null);
+            : null;
+        problems.SetOrClear(ProblemKind.FollowersBehind, followerLag, Remedy);
     }
 
     private List<string> FindBehind(long commitIndex, IReadOnlyList<Progress> followers, TimeSpan now)
@@ -67,11 +71,5 @@ internal sealed class ReplicationLagMonitor(ReplicaView replica, ProblemRegistry
         }
 
         return behind;
-    }
-
-    private void Report(ProblemKind kind, string? description)
-    {
-        const string Remedy = "If the lag does not shrink, check that member's log, disk, CPU and network, or reduce the write load.";
-        problems.SetOrClear(kind, description, Remedy);
     }
 }

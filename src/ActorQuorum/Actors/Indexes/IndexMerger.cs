@@ -222,8 +222,7 @@ internal sealed class IndexMerger(
         _isBusy = true;
         var movedBefore = _mover!.MovedBytes;
         var spentBytes = 0L;
-        IOException? failure = null;
-        disk.Run(() => failure = TryAdvance(step, out spentBytes), () =>
+        disk.TryRun(() => spentBytes = step.Advance(values.Options.StepBytes), failure =>
         {
             _isBusy = false;
             _rate.Spend(spentBytes);
@@ -233,20 +232,6 @@ internal sealed class IndexMerger(
             indexEdits.Add(step, published: () => host.Maintenance.Tell(NodeTick.Instance));
             host.Storage.Tell(new IndexAdvanced());
         });
-    }
-
-    private IOException? TryAdvance(MergeStep step, out long spentBytes)
-    {
-        spentBytes = 0;
-        try
-        {
-            spentBytes = step.Advance(values.Options.StepBytes);
-            return null;
-        }
-        catch (IOException failure) when (failure is DiskFullException or ValueUnavailableException)
-        {
-            return failure;
-        }
     }
 
     private void OnPublished()

@@ -1,6 +1,7 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Values;
+using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
@@ -161,7 +162,7 @@ internal sealed class IndexReclaimer(
         // Pause briefly after a useful cycle or a failed sweep, and double the pause after a cycle that freed nothing.
         if (hasGained || (isComplete && cycle.IsNeeded)) _pause = s_minPause;
         else if (cycle.Sweep is { HasSucceeded: false }) _pause = s_pauseAfterFailure;
-        else _pause = TimeSpan.FromTicks(Math.Clamp(2 * _pause.Ticks, s_minPause.Ticks, s_maxPause.Ticks));
+        else _pause = TimeSpan.Clamp(2 * _pause, s_minPause, s_maxPause);
         host.Storage.Tell(new ValuesMoved());
         if (!hasGained) return;
         _sweptCompaction = cycle.Compaction;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
@@ -235,24 +234,11 @@ internal sealed class IndexRepairer(
     private void Run(Action work, Action then)
     {
         _isBusy = true;
-        var hasFailed = false;
-        disk.Run(
-            () =>
-            {
-                try
-                {
-                    work();
-                }
-                catch (IOException failure) when (failure is DiskFullException or ValueUnavailableException)
-                {
-                    hasFailed = true;
-                }
-            },
-            () =>
-            {
-                _isBusy = false;
-                if (hasFailed) Fail();
-                else then();
-            });
+        disk.TryRun(work, failure =>
+        {
+            _isBusy = false;
+            if (failure is null) then();
+            else Fail();
+        });
     }
 }

@@ -50,7 +50,7 @@ internal sealed class DivergedStateBackup(
         {
             CopyPiece(export);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or QuorumException)
+        catch (Exception e) when (e.IsIOError || e is QuorumException)
         {
             _failure = e.Message.TrimEnd('.');
             disk.Snapshots.Leftovers.Delete(TempPath);

@@ -88,7 +88,7 @@ internal sealed class HandlerCrashMarker : IDisposable
                 if (_file is null && _files.TryDelete(_path)) _file = _files.Open(_path, create: true);
                 _file?.Append(bytes);
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e.IsIOError)
             {
                 Close();
             }

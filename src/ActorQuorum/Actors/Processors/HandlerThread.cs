@@ -1,5 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
@@ -54,7 +55,7 @@ internal sealed class HandlerThread(
     private RunningCall? _call;
     private int _urgentJobs;
 
-    public TimeSpan TimeLimit { get; } = new(Math.Max(s_minTimeLimit.Ticks, (options.Limits.RequestTimeout - s_responseTime).Ticks));
+    public TimeSpan TimeLimit { get; } = TimeSpan.Max(s_minTimeLimit, options.Limits.RequestTimeout - s_responseTime);
 
     /// <summary>Records the running call in a file, so that a restarted node does not repeat a call that crashed the process.</summary>
     public HandlerCrashMarker CrashMarker { get; } = new(snapshotFiles?.Files, options.DataDirectory);
@@ -120,7 +121,7 @@ internal sealed class HandlerThread(
         {
             if (_call is not { } call) return;
             var now = host.Now;
-            call.Duration += TimeSpan.FromTicks(Math.Min((now - call.CountedUntil).Ticks, options.Election.Timeout.Ticks));
+            call.Duration += TimeSpan.Min(now - call.CountedUntil, options.Election.Timeout);
             call.CountedUntil = now;
             if (call.Duration < TimeLimit) return;
             _call = null;

@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
@@ -43,6 +44,25 @@ internal sealed class MaintenanceDiskQueue(
     }
 
     public void Run(Action work, Action? then = null) => Run(work, static () => { }, then ?? (static () => { }));
+
+    /// <summary>Runs work that can fail on a full disk or an unreadable value, and passes that failure or null on.</summary>
+    public void TryRun(Action work, Action<IOException?> then)
+    {
+        IOException? failure = null;
+        Run(
+            () =>
+            {
+                try
+                {
+                    work();
+                }
+                catch (IOException e) when (e is DiskFullException or ValueUnavailableException)
+                {
+                    failure = e;
+                }
+            },
+            () => then(failure));
+    }
 
     public void OnJobCompleted()
     {

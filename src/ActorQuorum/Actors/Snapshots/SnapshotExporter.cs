@@ -53,7 +53,7 @@ internal sealed class SnapshotExporter(ActorHost host, ReplicaView replica, ILog
             return;
         }
 
-        if (_awaitingStart.Count == 0 && ExportedSnapshotCount >= MaxExportedSnapshots)
+        if (!HasWaiting && ExportedSnapshotCount >= MaxExportedSnapshots)
         {
             request.Failed(
                 QuorumError.Overloaded, $"overloaded: {MaxExportedSnapshots} snapshots of {replica.Name} are being read; retry later");
@@ -61,7 +61,7 @@ internal sealed class SnapshotExporter(ActorHost host, ReplicaView replica, ILog
         }
 
         // All waiting callers get the same snapshot, which is started after their requests arrived.
-        if (_awaitingStart.Count == 0) _waitingSince = host.Now;
+        if (!HasWaiting) _waitingSince = host.Now;
         _awaitingStart.Add(request);
         host.Storage.Tell(new SnapshotRequested());
     }
@@ -106,8 +106,8 @@ internal sealed class SnapshotExporter(ActorHost host, ReplicaView replica, ILog
     public void Continue()
     {
         // A requested snapshot normally starts immediately, so a timeout means that the node has not applied any entries yet.
-        if (_awaitingStart.Count > 0 && taker.InProgressIndex is null && host.Now - _waitingSince > s_startTimeout) FailWaiting();
-        if (!HasSupersededExports || !_spaceCheckThrottle.Allows(host.Now)) return;
+        if (HasWaiting && taker.InProgressIndex is null && host.Now - _waitingSince > s_startTimeout) FailWaiting();
+        if (!_exports.Exists(IsSuperseded) || !_spaceCheckThrottle.Allows(host.Now)) return;
         var hasSpace = true;
         disk.Run(() => hasSpace = disk.HasFreeSpace(0), () =>
         {
@@ -153,8 +153,6 @@ internal sealed class SnapshotExporter(ActorHost host, ReplicaView replica, ILog
                 $"{replica.Name} has not applied any entries yet; use another member, or wait until this one has caught up");
         _awaitingStart.Clear();
     }
-
-    private bool HasSupersededExports => _exports.Exists(IsSuperseded);
 
     private bool IsSuperseded(SnapshotExport export) => export.Snapshot.Path != disk.Snapshots.Newest?.Path;
 

@@ -168,8 +168,7 @@ internal sealed class SnapshotReceiver(
 
         incoming.IsOpen = true;
         incoming.NextOffset = incoming.WrittenBytes = incoming.File!.Length;
-        if (incoming.WrittenBytes == incoming.Offer.SizeBytes) BeginVerification(incoming);
-        else Reply(incoming, SnapshotReceipt.Wanted);
+        RequestMoreOrVerify(incoming);
     }
 
     public void OnChunk(MemberId from, SnapshotChunk chunk)
@@ -243,12 +242,17 @@ internal sealed class SnapshotReceiver(
         }
 
         incoming.WrittenBytes = chunk.Offset + chunk.Bytes.Length;
-        if (incoming.WrittenBytes == incoming.Offer.SizeBytes) BeginVerification(incoming);
-        else Reply(incoming, SnapshotReceipt.Wanted);
+        RequestMoreOrVerify(incoming);
     }
 
-    private void BeginVerification(IncomingTransfer incoming)
+    private void RequestMoreOrVerify(IncomingTransfer incoming)
     {
+        if (incoming.WrittenBytes != incoming.Offer.SizeBytes)
+        {
+            Reply(incoming, SnapshotReceipt.Wanted);
+            return;
+        }
+
         incoming.IsComplete = true;
         disk.Run(() => Verify(incoming), () => OnVerified(incoming));
     }

@@ -99,7 +99,7 @@ internal sealed class SnapshotSender(
         foreach (var request in _queued.Values.ToArray())
         {
             if (_transfers.Count == MaxTransfers) return;
-            if (disk.Snapshots.Newest?.Header.Metadata.Term > request.Term)
+            if (disk.Snapshots.Newest?.Header.Term > request.Term)
             {
                 // The newest snapshot is from a later term, so this request dates from an earlier leadership of this node. Drop it here,
                 // because the core does not cancel requests that a follower made.
@@ -374,7 +374,7 @@ internal sealed class SnapshotSender(
     {
         End(transfer);
         logger.LogInformation(
-            "{Member} has the snapshot up to entry {Index}.", replica.NameOf(transfer.To), transfer.Snapshot.Header.Metadata.Index);
+            "{Member} has the snapshot up to entry {Index}.", replica.NameOf(transfer.To), transfer.Snapshot.Header.Index);
         host.Election.Tell(new SnapshotSent(transfer.To, transfer.Snapshot.Header.Metadata));
     }
 

@@ -55,7 +55,7 @@ internal sealed class SnapshotTaker(
         {
             HasReferences = capture.AllowsReferences,
         };
-        _draft = new(capture, header, host.Now);
+        _draft = new(capture, header, disk.Snapshots.GetTempPath(header.Index), host.Now);
     }
 
     public void Continue()
@@ -80,7 +80,7 @@ internal sealed class SnapshotTaker(
         }
         catch (DiskFullException)
         {
-            draft.Failure = disk.DescribeDiskFull(disk.Snapshots.GetTempPath(draft.Header.Index));
+            draft.Failure = disk.DescribeDiskFull(draft.TempPath);
             draft.IsDiskFull = true;
         }
         catch (Exception e) when (e is ValueUnavailableException or FileHeldException)
@@ -121,7 +121,7 @@ internal sealed class SnapshotTaker(
     {
         var listsFiles = replica.State.View.Index.HasFiles;
         var keptBytes = listsFiles ? replica.Values!.Options.ManifestReserveBytes : storageOptions.ReserveBytes / 2;
-        if (!disk.LeavesFree(bytes, keptBytes)) throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Header.Index));
+        if (!disk.LeavesFree(bytes, keptBytes)) throw new DiskFullException(draft.TempPath);
     }
 
     private void FlushPiece(SnapshotDraft draft)
@@ -157,8 +157,7 @@ internal sealed class SnapshotTaker(
         draft.Writer.Dispose();
         disk.Run(
             () => RunGuarded(draft, () => draft.Committed = disk.Snapshots.Commit(
-                draft.Header, disk.Snapshots.GetTempPath(
-                    draft.Header.Index), sizeBytes, draft.References?.References, LockedFileRetry.ShortWait)),
+                draft.Header, draft.TempPath, sizeBytes, draft.References?.References, LockedFileRetry.ShortWait)),
             () =>
             {
                 if (draft.Failure is { } why) AbandonDraft(draft, why);
@@ -173,8 +172,8 @@ internal sealed class SnapshotTaker(
         var elapsed = host.Now - draft.StartedAt;
         logger.LogInformation(
             "{Node} took a snapshot up to entry {Index}: {Bytes} bytes in {Seconds:0.0} s.",
-            replica.Name, draft.Header.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
-        if (snapshotFiles is not null) host.Election.Tell(new SnapshotTaken(draft.Header.Metadata.Index));
+            replica.Name, draft.Header.Index, sizeBytes, elapsed.TotalSeconds);
+        if (snapshotFiles is not null) host.Election.Tell(new SnapshotTaken(draft.Header.Index));
 
         // If the disk needs the log's space, have the core drop the entries (EntryUnusable). It drops only those up to the previous
         // snapshot, so that followers that are slightly behind still find the entries they need.
@@ -194,7 +193,7 @@ internal sealed class SnapshotTaker(
         _draft = null;
         draft.Capture.Dispose();
         draft.Writer?.Dispose();
-        disk.Run(() => disk.Snapshots.Leftovers.Delete(disk.Snapshots.GetTempPath(draft.Header.Metadata.Index)));
+        disk.Run(() => disk.Snapshots.Leftovers.Delete(draft.TempPath));
         if (_warningThrottle.Allows(host.Now))
         {
             logger.LogWarning(
@@ -209,11 +208,13 @@ internal sealed class SnapshotTaker(
     }
 
     /// <summary>The progress of the snapshot that is being written.</summary>
-    private sealed class SnapshotDraft(IStateCapture capture, SnapshotHeader header, TimeSpan startedAt)
+    private sealed class SnapshotDraft(IStateCapture capture, SnapshotHeader header, string tempPath, TimeSpan startedAt)
     {
         public IStateCapture Capture { get; } = capture;
 
         public SnapshotHeader Header { get; } = header;
+
+        public string TempPath { get; } = tempPath;
 
         public TimeSpan StartedAt { get; } = startedAt;
 

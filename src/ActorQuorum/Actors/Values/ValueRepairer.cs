@@ -365,7 +365,7 @@ internal sealed class CorruptValueLogger(ActorHost host, ReplicaView replica, No
         logger.LogWarning(
             "{Node} has a corrupt value in {Place}: key {Key}, revision {Revision}. "
             + "It is requesting an intact copy from the other members. Check the disk.",
-            replica.Name, values.Files.Describe(version.Reference!.Value.Location), Describe(version), version.ModRevision);
+            replica.Name, values.Files.Describe(version.Reference!.Value.Location), LostKey.GetName(version.Key), version.ModRevision);
     }
 
     public void Repaired()
@@ -384,9 +384,7 @@ internal sealed class CorruptValueLogger(ActorHost host, ReplicaView replica, No
         logger.LogError(
             "No member has supplied an intact copy of the corrupt value of key {Key}, revision {Revision}, to {Node}. "
             + "{Effect} Start any member that is down. Otherwise restore a backup, or discard the value: {Command} {Name}",
-            Describe(version), version.ModRevision, replica.Name, effect, LostValueReporter.GetCommand(replica, options.Server),
-            Describe(version));
+            LostKey.GetName(version.Key), version.ModRevision, replica.Name, effect, LostValueReporter.GetCommand(replica, options.Server),
+            LostKey.GetName(version.Key));
     }
-
-    private static string Describe(KeyVersion version) => LostKey.GetName(version.Key);
 }

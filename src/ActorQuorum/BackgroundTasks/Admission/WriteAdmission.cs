@@ -188,8 +188,10 @@ internal sealed class WriteAdmission(
     private void UpdateFollowerLimits()
     {
         var lifetime = options.Election.Timeout;
-        foreach (var (member, _) in _reports.Where(report => context.Now - report.Value.At > lifetime).ToList()) _reports.Remove(member);
-        var voters = context.Membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToList();
+        foreach (var (member, report) in _reports)
+            if (context.Now - report.At > lifetime)
+                _reports.Remove(member);
+        var voters = context.Membership.Voters.Select(voter => voter.Id).ToList();
 
         // The supported level is null for a member that is not connected.
         var followerLimits = voters.Where(id => id != context.Self && health.GetSupportedLevel(id) is not null)

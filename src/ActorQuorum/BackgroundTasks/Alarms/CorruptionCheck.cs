@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.BackgroundTasks.Alarms;
@@ -25,10 +26,8 @@ internal sealed class CorruptionCheck(
         if (voters.Contains(member)) _hashes[member] = hash;
 
         // Hashing a large state can take arbitrarily long, so wait for the other voters at least as long as the leader took.
-        if (member == leader) _deadline = now + Max(timeout, now - startedAt);
+        if (member == leader) _deadline = now + TimeSpan.Max(timeout, now - startedAt);
     }
-
-    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
     /// <summary>Compares the voters' hashes. A voter without a hash counts neither toward a majority nor as corrupt.</summary>
     /// <param name="membership">The current members. They may have changed since the check began.</param>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
@@ -137,7 +138,7 @@ internal sealed class CorruptionChecker(
     {
         var age = checkTimes.GetStateAge(context.Clock.GetUtcNow());
         var interval = options.Log.CheckInterval ?? TimeSpan.Zero;
-        return TimeSpan.FromTicks(Math.Clamp((interval - options.Election.Timeout).Ticks, 0, age.Ticks));
+        return TimeSpan.Clamp(interval - options.Election.Timeout, TimeSpan.Zero, age);
     }
 
     private void Begin(TimeSpan interval)
@@ -187,8 +188,12 @@ internal sealed class CorruptionChecker(
     private void OnHashed(StateHashed hashed)
     {
         _lastHashedCheckNumber = hashed.Number;
-        if (hashed.Hash is not null) _isStateNew = false;
-        if (hashed.Hash is not null) checkTimes.OnStateChecked(context.Clock.GetUtcNow());
+        if (hashed.Hash is not null)
+        {
+            _isStateNew = false;
+            checkTimes.OnStateChecked(context.Clock.GetUtcNow());
+        }
+
         if (hashed.Requester == context.Self) OnReply(context.Self, new(hashed.Number, hashed.Hash));
         else peers.Send(hashed.Requester, new DigestReply(hashed.Number, hashed.Hash));
     }

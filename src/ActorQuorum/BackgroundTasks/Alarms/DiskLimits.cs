@@ -42,7 +42,7 @@ internal sealed class DiskLimits(
         "overloaded: a disk is nearly full, so the leader applies earlier writes first; retry, or send fewer at a time",
         CanWait: true);
 
-    private readonly Dictionary<MemberId, Report> _reports = [];
+    private readonly SortedDictionary<MemberId, Report> _reports = [];
     private readonly Dictionary<MemberId, TimeSpan> _nextReports = [];
     private (MemberId Member, long Bytes, bool IsDown) _smallestPeerLimit = (MemberId.None, long.MaxValue, false);
     private TimeSpan _nextMeasurement;
@@ -134,9 +134,8 @@ internal sealed class DiskLimits(
     public void OnReport(MemberId from, DiskLimit report)
     {
         var bytes = Math.Max(report.Bytes, report.WholeBytes);
-        Quotas.OnReport(from, report);
         var highest = _reports.GetValueOrDefault(from).HighestBytes;
-        _reports[from] = new(report.Bytes, bytes, bytes > FootprintBytes ? Math.Max(highest ?? 0, bytes) : highest, context.Now);
+        _reports[from] = new(report, bytes, bytes > FootprintBytes ? Math.Max(highest ?? 0, bytes) : highest, context.Now);
         RecomputeLimit();
     }
 
@@ -159,9 +158,9 @@ internal sealed class DiskLimits(
             Version = ProductVersion.Text,
             ClockMs = Math.Max(0, context.Clock.GetUtcNow().ToUnixTimeMilliseconds()),
         };
-        foreach (var member in context.MemberIds)
+        foreach (var member in context.OtherMemberIds)
         {
-            var isDue = member != context.Self && context.Now >= _nextReports.GetValueOrDefault(member);
+            var isDue = context.Now >= _nextReports.GetValueOrDefault(member);
             if (isDue && health.GetSupportedLevel(member) is not null && peers.Send(member, report))
                 _nextReports[member] = context.Now + s_reportPeriod;
         }
@@ -169,11 +168,9 @@ internal sealed class DiskLimits(
 
     public string DescribeReached()
     {
-        var (member, bytes, isDown) = OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes
-            ? (context.Self, OwnEffectiveLimitBytes, false)
-            : _smallestPeerLimit;
-        return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {context.NameOf(member)} can hold only {bytes}; "
-            + $"delete keys and compact, or enlarge that disk{(isDown ? ", or remove that member, which is down" : "")}";
+        var isDown = LimitingMember != context.Self && _smallestPeerLimit.IsDown;
+        return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {context.NameOf(LimitingMember)} can hold only "
+            + $"{LimitBytes}; delete keys and compact, or enlarge that disk{(isDown ? ", or remove that member, which is down" : "")}";
     }
 
     /// <summary>
@@ -194,7 +191,7 @@ internal sealed class DiskLimits(
     private void RecomputeLimit()
     {
         _smallestPeerLimit = (MemberId.None, long.MaxValue, false);
-        foreach (var (member, report) in _reports.OrderBy(report => report.Key).ToList())
+        foreach (var (member, report) in _reports.ToList())
         {
             var isDown = context.Now - report.ReceivedAt > s_reportLifetime;
 
@@ -207,7 +204,7 @@ internal sealed class DiskLimits(
         }
 
         LimitToQuorum();
-        Quotas.KeepOnly(_reports.Keys);
+        Quotas.Update(_reports.Select(report => (report.Key, report.Value.Limit)));
         diskSpace?.ClusterLimitBytes = LimitBytes;
     }
 
@@ -222,7 +219,7 @@ internal sealed class DiskLimits(
     }
 
     private long GetCurrentLimit(MemberId member) =>
-        member == context.Self ? OwnLimitBytes : _reports.TryGetValue(member, out var report) ? report.Bytes : long.MaxValue;
+        member == context.Self ? OwnLimitBytes : _reports.TryGetValue(member, out var report) ? report.Limit.Bytes : long.MaxValue;
 
     private void UpdateProblem(DiskSpaceAccount disk)
     {
@@ -237,11 +234,11 @@ internal sealed class DiskLimits(
     }
 
     /// <summary>A member's latest report.</summary>
-    /// <param name="Bytes">The store size that its disk can hold now.</param>
+    /// <param name="Limit">The report as the member sent it.</param>
     /// <param name="WholeDiskBytes">The store size that its disk could hold without other applications' files.</param>
     /// <param name="HighestBytes">The limit that applies while the member is down, or null for none.</param>
     /// <param name="ReceivedAt">When the report arrived.</param>
     /// <param name="DownAt">When the member was last seen disconnected.</param>
     private readonly record struct Report(
-        long Bytes, long WholeDiskBytes, long? HighestBytes, TimeSpan ReceivedAt, TimeSpan DownAt = default);
+        DiskLimit Limit, long WholeDiskBytes, long? HighestBytes, TimeSpan ReceivedAt, TimeSpan DownAt = default);
 }

@@ -25,13 +25,7 @@ internal sealed class FullDiskFollowerRecovery(BackgroundTaskContext context, Cl
     /// <param name="lowSpaceMembers">The members whose disks are nearly full.</param>
     public void TriggerIfDue(IReadOnlyCollection<MemberId> lowSpaceMembers)
     {
-        if (context.Now < _nextAttemptAt) return;
-        if (_hasRejectedWrite && alarm.IsReady && !lowSpaceMembers.Contains(context.Self)) ReactivateAlarm(lowSpaceMembers);
-    }
-
-    /// <summary>Activates the alarm again, only to produce a log entry that the follower can drop.</summary>
-    private void ReactivateAlarm(IReadOnlyCollection<MemberId> lowSpaceMembers)
-    {
+        if (context.Now < _nextAttemptAt || !_hasRejectedWrite || !alarm.IsReady || lowSpaceMembers.Contains(context.Self)) return;
         _hasRejectedWrite = false;
         if (lowSpaceMembers.Count == 0) return;
         _nextAttemptAt = context.Now + s_minInterval;

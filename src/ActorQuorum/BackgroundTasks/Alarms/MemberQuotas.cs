@@ -16,7 +16,6 @@ internal sealed class MemberQuotas(BackgroundTaskContext context, StorageOptions
 {
     private static readonly MemberLimit s_none = new(MemberId.None, long.MaxValue);
 
-    private readonly SortedDictionary<MemberId, DiskLimit> _reports = [];
     private MemberLimit _smallestPeerKeyQuota = s_none;
     private MemberLimit _smallestPeerStoreQuota = s_none;
 
@@ -40,31 +39,22 @@ internal sealed class MemberQuotas(BackgroundTaskContext context, StorageOptions
         return new(Math.Min(diskLimitBytes, DiskLimit.Unlimited)) { KeyQuotaBytes = keyQuotaBytes, StoreQuotaBytes = storeQuotaBytes };
     }
 
-    public void OnReport(MemberId from, DiskLimit report) => _reports[from] = report;
-
-    /// <summary>Drops the reports of members that are not listed, and recomputes the smallest quotas.</summary>
-    public void KeepOnly(IEnumerable<MemberId> members)
+    /// <summary>Recomputes the smallest quotas from the other members' latest reports.</summary>
+    public void Update(IEnumerable<(MemberId Member, DiskLimit Report)> reports)
     {
-        foreach (var member in _reports.Keys.Except(members).ToList()) _reports.Remove(member);
-        _smallestPeerKeyQuota = FindSmallest(static report => report.KeyQuotaBytes);
-        _smallestPeerStoreQuota = FindSmallest(static report => report.StoreQuotaBytes);
+        _smallestPeerKeyQuota = _smallestPeerStoreQuota = s_none;
+        foreach (var (member, report) in reports)
+        {
+            if (IsBelow(report.KeyQuotaBytes, _smallestPeerKeyQuota)) _smallestPeerKeyQuota = new(member, report.KeyQuotaBytes);
+            if (IsBelow(report.StoreQuotaBytes, _smallestPeerStoreQuota)) _smallestPeerStoreQuota = new(member, report.StoreQuotaBytes);
+        }
     }
+
+    private static bool IsBelow(long reportedBytes, MemberLimit limit) => reportedBytes > 0 && reportedBytes < limit.Bytes;
 
     /// <summary>A report uses zero for "no quota".</summary>
     private static long ToReported(long quotaBytes) => quotaBytes < DiskLimit.Unlimited ? quotaBytes : 0;
 
     private MemberLimit PickSmaller(long ownBytes, MemberLimit others) =>
         ownBytes <= others.Bytes ? new(context.Self, ownBytes) : others;
-
-    private MemberLimit FindSmallest(Func<DiskLimit, long> getQuota)
-    {
-        var smallest = s_none;
-        foreach (var (member, report) in _reports)
-        {
-            var quotaBytes = getQuota(report);
-            if (quotaBytes > 0 && quotaBytes < smallest.Bytes) smallest = new(member, quotaBytes);
-        }
-
-        return smallest;
-    }
 }

@@ -87,7 +87,7 @@ internal sealed class StateRepair(
         if (!_pollThrottle.Allows(context.Now)) return;
 
         // The request number is 0, because replies are not matched to requests.
-        foreach (var member in context.MemberIds.Where(member => member != context.Self))
+        foreach (var member in context.OtherMemberIds)
             peers.Send(member, new SummaryRequest(0));
         var successor = context.MemberIds.FirstOrDefault(member => IsServing(member) && context.Membership.IsVoter(member));
         if (context.Replica.IsDivergent && context.IsLeading && !successor.IsNone) context.Tell(new HandOver(successor));

@@ -70,7 +70,7 @@ internal sealed class AutoCompaction(
         // Both properties hold the revision of such a delete, or zero. The second is set only if its tombstones do not fit.
         var revision = isLowOnSpace ? context.Replica.CompactedLargeDelete : context.Replica.UnmergeableDelete;
         if (view.Compacted <= 0 || view.Compacted != revision || !_proposer.IsReady) return;
-        _proposer.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
+        Propose(CommandKind.CompactPast, view.Compacted);
     }
 
     /// <summary>
@@ -84,8 +84,7 @@ internal sealed class AutoCompaction(
             var isOld = context.Now - _pendingJournalChange.SeenAt >= options.Compaction.JournalAge;
             var isUrgent = keys - _pendingJournalChange.Keys >= MaxNewerKeys || diskSpace is { IsLowOnSpace: true };
             if (!(isOld || isUrgent) || !_proposer.IsReady) return;
-            var request = new CompactionRequest { Revision = _pendingJournalChange.Revision };
-            _proposer.Send(Command.Encode(CommandKind.CompactJournals, request, Caller.Process));
+            Propose(CommandKind.CompactJournals, _pendingJournalChange.Revision);
         }
 
         _pendingJournalChange = (journals.LastChange, context.Now, keys);
@@ -93,9 +92,11 @@ internal sealed class AutoCompaction(
 
     private void Compact(long revision)
     {
-        if (revision > Math.Max(0, context.State.View.Compacted) && _proposer.IsReady)
-            _proposer.Send(Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }, Caller.Process));
+        if (revision > Math.Max(0, context.State.View.Compacted) && _proposer.IsReady) Propose(CommandKind.Compact, revision);
     }
+
+    private void Propose(CommandKind kind, long revision) =>
+        _proposer.Send(Command.Encode(kind, new CompactionRequest { Revision = revision }, Caller.Process));
 }
 
 /// <summary>

@@ -83,9 +83,12 @@ internal sealed class JournalCommandStamper(
     {
         _purgedRevisions[context.Self] = context.Replica.PurgedRevision;
         var unfinished = context.MemberIds.Where(member => _purgedRevisions.GetValueOrDefault(member) < purge.Revision).ToList();
-        if (!_pollThrottle.Allows(context.Now)) return unfinished.ConvertAll(context.NameOf);
-        foreach (var member in unfinished.Where(member => member != context.Self && peers.GetConnectionStatus(member).IsConnected))
-            peers.Send(member, new SummaryRequest(0));
+        if (_pollThrottle.Allows(context.Now))
+        {
+            foreach (var member in unfinished.Where(member => member != context.Self && peers.GetConnectionStatus(member).IsConnected))
+                peers.Send(member, new SummaryRequest(0));
+        }
+
         return unfinished.ConvertAll(context.NameOf);
     }
 }

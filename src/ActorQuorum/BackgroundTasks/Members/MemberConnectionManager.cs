@@ -19,7 +19,7 @@ internal sealed class MemberConnectionManager(
     private readonly MemberAddressLogger _addresses =
         new(logger, options, context.Self, context.Replica);
     private readonly SortedDictionary<MemberId, TimeSpan> _pendingDisconnects = [];
-    private SortedSet<MemberId> _connected = [.. context.MemberIds.Where(id => id != context.Self)];
+    private SortedSet<MemberId> _connected = [.. context.OtherMemberIds];
 
     public void Tick()
     {

@@ -72,7 +72,7 @@ internal sealed class MemberStatusPoller(
 
     private void Begin(Action<ClusterStatusPoll> onCompleted)
     {
-        var poll = new PendingStatusPoll(++_lastPollNumber, context.Now + s_timeout, members => onCompleted(new(members)));
+        var poll = new PendingStatusPoll(++_lastPollNumber, context.Now + s_timeout, onCompleted);
         foreach (var member in context.Replica.Members)
         {
             // Do not query disconnected members. The transport reconnects to them on its own.
@@ -175,7 +175,7 @@ internal sealed record ClusterStatusPoll(ImmutableArray<PolledMember> Members)
 }
 
 /// <summary>A status poll that is waiting for replies from the reachable members. Its callback runs on the NodeActor.</summary>
-internal sealed class PendingStatusPoll(long number, TimeSpan deadline, Action<ImmutableArray<PolledMember>> onCompleted)
+internal sealed class PendingStatusPoll(long number, TimeSpan deadline, Action<ClusterStatusPoll> onCompleted)
 {
     private readonly List<PolledMember> _members = [];
     private readonly HashSet<MemberId> _awaited = [];
@@ -199,7 +199,7 @@ internal sealed class PendingStatusPoll(long number, TimeSpan deadline, Action<I
     public bool TryComplete(TimeSpan now)
     {
         if (_awaited.Count > 0 && now < deadline) return false;
-        onCompleted([.. _members]);
+        onCompleted(new([.. _members]));
         return true;
     }
 }

@@ -28,7 +28,7 @@ internal sealed class ProcessorRollout(
         if (!context.IsLeading) return;
         switch (message)
         {
-            case Elected: _availability.Begin(context.MemberIds.Where(id => id != context.Self), context.Now); break;
+            case Elected: _availability.Begin(context.OtherMemberIds, context.Now); break;
             case MemberResponded(var member): _availability.RecordContact(member, context.Now); break;
             case PeerLost(var member): _availability.RecordDisconnect(member, context.Now); break;
             case FromPeer(var from, ProcessorsReply reply): _availability.RecordProcessors(from, reply.Number, reply.Names); break;

@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Core;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
@@ -103,8 +104,6 @@ internal sealed class AutomaticBackups
         await _thread.Idle.WaitAsync(s_cleanupTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static TimeSpan Min(TimeSpan first, TimeSpan second) => first < second ? first : second;
-
     private async Task RunAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<BackupSource> getSource)
     {
         // A separate timer reports problems, so that reporting continues while a backup attempt hangs.
@@ -126,8 +125,8 @@ internal sealed class AutomaticBackups
             // Wait while backing off, while there is nothing to take or deliver, and while the cluster has no leader.
             if (Now < retryAt || (!isDue && _undelivered is null) || getSource().Replica.Core.Leader.IsNone) continue;
             var isDone = await TryAsync(() => isDue ? TakeAsync(export, getSource) : RetryAsync(export, getSource)).ConfigureAwait(false);
-            retryAt = isDone ? Now : Now + Min(retryDelay, Period);
-            retryDelay = isDone ? s_firstRetry : Min(2 * retryDelay, s_maxRetry);
+            retryAt = isDone ? Now : Now + TimeSpan.Min(retryDelay, Period);
+            retryDelay = isDone ? s_firstRetry : TimeSpan.Min(2 * retryDelay, s_maxRetry);
             Report(getSource().Problems);
         }
     }
@@ -298,7 +297,7 @@ internal sealed class AutomaticBackups
         }
 
         if (last is not null) return new(Kind, $"The backups of {name} are missing from {_folder.Directory}.", MissingBackupsRemedy);
-        return Now > Min(Period, s_maxRetry) + s_firstRetry ? new(Kind, $"{name} has no backup yet.", Remedy) : null;
+        return Now > TimeSpan.Min(Period, s_maxRetry) + s_firstRetry ? new(Kind, $"{name} has no backup yet.", Remedy) : null;
     }
 
     private NodeProblem DescribeLostData(StoredBackup earlier) => new(

@@ -1,3 +1,4 @@
+using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 
 namespace ActorQuorum.Node.Instances;
@@ -9,8 +10,8 @@ namespace ActorQuorum.Node.Instances;
 /// </summary>
 /// <param name="bytesPerSecond">The highest rate.</param>
 /// <param name="time">The node's clock.</param>
-/// <param name="sleep">Blocks the hashing thread. Throws if the token is cancelled.</param>
-internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Action<TimeSpan, CancellationToken> sleep)
+/// <param name="sleep">Blocks the hashing thread. Throws if the token is cancelled. Tests replace it.</param>
+internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Action<TimeSpan, CancellationToken>? sleep = null)
 {
     private const int ChunkBytes = 256 << 10;
 
@@ -21,11 +22,6 @@ internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Ac
 
     /// <summary>When the work of all hashes so far would end at the limits. Many small hashes therefore count like a large one.</summary>
     private TimeSpan _paidUntil;
-
-    public HashRateLimiter(long bytesPerSecond, TimeProvider time)
-        : this(bytesPerSecond, time, Sleep)
-    {
-    }
 
     private TimeSpan Now => time.GetElapsedTime(0);
 
@@ -51,7 +47,7 @@ internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Ac
         void Charge()
         {
             var timeAtRate = TimeSpan.FromSeconds((double)(DiskReads.FileBytes - chargedFileBytes) / bytesPerSecond);
-            _paidUntil = Max(_paidUntil, workingSince) + Max(2 * (Now - workingSince), timeAtRate);
+            _paidUntil = TimeSpan.Max(_paidUntil, workingSince) + TimeSpan.Max(2 * (Now - workingSince), timeAtRate);
             chargedFileBytes = DiskReads.FileBytes;
         }
 
@@ -63,7 +59,7 @@ internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Ac
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 var pause = _paidUntil - s_burst - Now;
-                if (pause >= s_minPause) sleep(pause, cancellationToken);
+                if (pause >= s_minPause) (sleep ?? Sleep)(pause, cancellationToken);
             }
             finally
             {
@@ -71,8 +67,6 @@ internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Ac
             }
         }
     }
-
-    private static TimeSpan Max(TimeSpan left, TimeSpan right) => left > right ? left : right;
 
     private static void Sleep(TimeSpan pause, CancellationToken cancellationToken)
     {

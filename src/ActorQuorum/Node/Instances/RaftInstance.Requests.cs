@@ -56,7 +56,7 @@ internal sealed partial class RaftInstance
     public KeyValueView? TryRead()
     {
         if (!Actors.View.HasCaughtUp) return null;
-        var watched = _store.Watches.Source.History.Revision;
+        var watched = Watches.Source.History.Revision;
         return GetServableState() is { } view && view.Revision >= watched ? view : null;
     }
 

@@ -26,27 +26,21 @@ internal sealed partial class RaftInstance
 
     private readonly NodeLifetimeServices _services;
     private readonly IInstanceEnvironment _environment;
-    private readonly LiveStorage _storage;
     private readonly StartupAuthGuard _auth;
-    private readonly KeyValueStore _store;
     private readonly Lock _shutdownGate = new();
     private volatile ShutdownReason? _reason;
     private Task? _shutdown;
 
-    private RaftInstance(
-        NodeLifetimeServices services, IInstanceEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
-        StartupAuthGuard auth)
+    private RaftInstance(NodeLifetimeServices services, IInstanceEnvironment environment, RaftActors actors, StartupAuthGuard auth)
     {
+        Actors = actors;
         Queries = new(
-            store.Watches.Reader, GetServableState, new(services.Options.Snapshot.RateBytes, services.Time), services.Metrics,
+            Reader, GetServableState, new(services.Options.Snapshot.RateBytes, services.Time), services.Metrics,
             services.Options.Limits.RequestTimeout, environment.Lifetime.Completion);
         _requestPool = new(services.Memory, Queries);
         _auth = auth;
         _services = services;
         _environment = environment;
-        _storage = storage;
-        _store = store;
-        Actors = actors;
     }
 
     public RaftActors Actors { get; }
@@ -55,9 +49,9 @@ internal sealed partial class RaftInstance
     public bool IsLongReplay { get; private init; }
 
     /// <summary>The watches on the store. They end when this instance stops.</summary>
-    public WatchHub Watches => _store.Watches;
+    public WatchHub Watches => Actors.Replica.Store.Watches;
 
-    public ValueReader Reader => _store.Watches.Reader;
+    public ValueReader Reader => Watches.Reader;
 
     /// <summary>Completes when the actors have stopped. Faults if an actor or the disk failed.</summary>
     public Task Completion => _environment.Lifetime.Completion;
@@ -153,7 +147,7 @@ internal sealed partial class RaftInstance
             var actors = new RaftActors(environment.Actors, replica);
             storage.ForgetCommands();
             environment.Open(environment.Actors.Node, view);
-            return new(services, environment, actors, storage, stateMachine, auth) { IsLongReplay = isLongReplay };
+            return new(services, environment, actors, auth) { IsLongReplay = isLongReplay };
         }
         catch
         {
@@ -166,11 +160,10 @@ internal sealed partial class RaftInstance
 
     /// <summary>Creates an instance for actors that the simulator has started.</summary>
     public static RaftInstance Adopt(
-        NodeLifetimeServices services, IInstanceEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
-        Action onRoleChanged)
+        NodeLifetimeServices services, IInstanceEnvironment environment, RaftActors actors, Action onRoleChanged)
     {
         Publish(actors.Replica, services, onRoleChanged);
-        return new(services, environment, actors, storage, store, new([]));
+        return new(services, environment, actors, new([]));
     }
 
     public StartProgress CreateStartProgress()
@@ -184,7 +177,7 @@ internal sealed partial class RaftInstance
     {
         _reason = reason;
         Actors.Replica.ElectionStatus.SuppressNotifications();
-        _store.Watches.Stop();
+        Watches.Stop();
     }
 
     /// <summary>Rejects new requests, fails the pending ones, closes the log and releases the data directory, in that order.</summary>
@@ -197,8 +190,9 @@ internal sealed partial class RaftInstance
     public void ReleaseKeys()
     {
         var state = Actors.View.State;
-        _store.ReplaceState(new(new(), state.View.Revision, state.View.Revision, state.View.Auth, state.View.Alarms, state.View.Level));
-        Actors.Replica.StorageStatus.State = state with { View = _store.View };
+        var store = Actors.Replica.Store;
+        store.ReplaceState(new(new(), state.View.Revision, state.View.Revision, state.View.Auth, state.View.Alarms, state.View.Level));
+        Actors.Replica.StorageStatus.State = state with { View = store.View };
     }
 
     /// <summary>Connects the status that the actors publish to the node's role readers and role scripts.</summary>
@@ -239,8 +233,8 @@ internal sealed partial class RaftInstance
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
         if (!Completion.IsFaulted) Actors.Replica.OriginStamp?.Close();
         _requestPool.Fail(QuorumError.OutcomeUnknown, reason.UnknownOutcomeText);
-        _storage.Log.Dispose();
-        _storage.Dispose();
+        Actors.Replica.Storage.Log.Dispose();
+        Actors.Replica.Storage.Dispose();
     }
 
     private async Task StopActorAsync(Action<Action> begin)

@@ -70,8 +70,7 @@ internal sealed class RaftInstruments : IDisposable
         Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
         Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
         Gauge("actorquorum.voters.spare", "{node}", "Further voter failures that the cluster can tolerate.", () => View.SpareVoters);
-        Gauges("actorquorum.problem", "{problem}", "1 while this node has the problem. Tags: kind.",
-            () => MeasureProblems(Replica.Problems));
+        Gauges("actorquorum.problem", "{problem}", "1 while this node has the problem. Tags: kind.", MeasureProblems);
         Counter(
             "actorquorum.commits", "{entry}", "Entries known to be committed, including those committed before this node started.",
             () => _metrics.Commits);
@@ -79,7 +78,9 @@ internal sealed class RaftInstruments : IDisposable
         Gauge("actorquorum.commit.index", "{entry}", "Index of the last entry known to be committed.", () => View.Core.CommitIndex);
         Gauge("actorquorum.applied.index", "{entry}", "Index of the last applied entry.", () => View.State.AppliedIndex);
         Gauge("actorquorum.last.index", "{entry}", "Index of the last entry in the log.", () => View.Core.LastIndex);
-        Gauge("actorquorum.apply.lag.entries", "{entry}", "Entries that are committed, but not applied yet.", () => Lag(View));
+        Gauge(
+            "actorquorum.apply.lag.entries", "{entry}", "Entries that are committed, but not applied yet.",
+            () => Math.Max(0, View.Core.CommitIndex - View.State.AppliedIndex));
         Gauge("actorquorum.revision", "{revision}", "The revision of the key-value store.", () => View.State.View.Revision);
         Gauge(
             "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read, or 0 before the first compaction.",
@@ -118,8 +119,7 @@ internal sealed class RaftInstruments : IDisposable
             "actorquorum.commands.failed", "{command}",
             "Client commands that this node could not complete, for example without a leader. Canceled calls do not count.",
             () => _actors().Pending.FailedCommandCount);
-        Gauges(
-            "actorquorum.mailbox.messages", "{message}", "Messages queued for an actor. Tags: actor.", () => MeasureMailboxes(_actors()));
+        Gauges("actorquorum.mailbox.messages", "{message}", "Messages queued for an actor. Tags: actor.", MeasureMailboxes);
         _metrics.ProposalSeconds.Instrument =
             Durations("actorquorum.proposal.duration", "Time from when the leader accepts a command until it is applied.");
     }
@@ -235,16 +235,14 @@ internal sealed class RaftInstruments : IDisposable
             "actorquorum.peer.round_trip.duration", "Round-trip time of a leader's heartbeat. Tags: peer.");
     }
 
-    private static long Lag(ReplicaView view) => Math.Max(0, view.Core.CommitIndex - view.State.AppliedIndex);
-
     private IEnumerable<Measurement<long>> MeasureFailures() => Enum.GetValues<QuorumError>().Select(
         error => Measure(_metrics.GetFailureCount(error), "error", error.ToString()));
 
-    private static IEnumerable<Measurement<long>> MeasureProblems(ProblemRegistry problems) => Enum.GetValues<ProblemKind>().Select(
-        kind => Measure(problems.Find(kind) is null ? 0 : 1, "kind", kind.ToName()));
+    private IEnumerable<Measurement<long>> MeasureProblems() => Enum.GetValues<ProblemKind>().Select(
+        kind => Measure(Replica.Problems.Find(kind) is null ? 0 : 1, "kind", kind.ToName()));
 
-    private static IEnumerable<Measurement<long>> MeasureMailboxes(RaftActors actors) => actors.Host.Mailboxes.Select(
-        mailbox => Measure(mailbox.Waiting + (mailbox.Actor == "node" ? actors.QueuedRequests : 0), "actor", mailbox.Actor));
+    private IEnumerable<Measurement<long>> MeasureMailboxes() => _actors().Host.Mailboxes.Select(
+        mailbox => Measure(mailbox.Waiting + (mailbox.Actor == "node" ? _actors().QueuedRequests : 0), "actor", mailbox.Actor));
 
     /// <summary>Leaves out removed members, which would otherwise look disconnected for as long as the process runs.</summary>
     private IEnumerable<Measurement<long>> MeasurePeers(Func<PeerMetrics, long> value) => _metrics.Peers

@@ -27,5 +27,5 @@ public sealed partial class SimulatedNode
 
     /// <summary>Returns the running node as the instance behind a <see cref="QuorumNode"/>.</summary>
     internal RaftInstance CreateInstance(NodeLifetimeServices services, IInstanceEnvironment environment, Action onRoleChanged) =>
-        RaftInstance.Adopt(services, environment, Actors!, _storage!, Store, onRoleChanged);
+        RaftInstance.Adopt(services, environment, Actors!, onRoleChanged);
 }

@@ -92,7 +92,8 @@ public sealed class DrainTests
         var timeout = DrainWait.GetTransferTimeout(electionTimeout: TimeSpan.FromSeconds(2));
         var seconds = 0;
 
-        await DrainWait.ForLeadershipTransfer(new Leaderless(node), timeout, time, CancellationToken.None).UntilAsync(() =>
+        var wait = new DrainWait(new Leaderless(node), timeout, time, CancellationToken.None) { MaxTimeWithoutLeader = timeout };
+        await wait.UntilAsync(() =>
         {
             time.Advance(TimeSpan.FromSeconds(1));
             return ++seconds == 100;
