@@ -4,7 +4,6 @@ using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Etcd.Wire;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
-using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Handling;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;

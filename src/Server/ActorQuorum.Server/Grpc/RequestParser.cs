@@ -1,5 +1,6 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;

@@ -1,5 +1,5 @@
-using System.Buffers;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Server.Calls;
 using Grpc.Core;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
@@ -43,17 +43,8 @@ internal sealed class CallInbox
             if (inbox._messages.Count > 0) await Task.CompletedTask.AnyContext(ConfigureAwaitOptions.ForceYielding);
             while (inbox._messages.Count == 0 && !inbox.HasEnded) await inbox._changed.WaitAsync(cancellationToken).AnyContext();
             if (!inbox._messages.TryDequeue(out var message)) return inbox._error is null ? false : throw inbox._error;
-            Current = marshaller.ContextualDeserializer(new Payload(message));
+            Current = marshaller.ContextualDeserializer(new EncodedPayload(message));
             return true;
         }
-    }
-
-    private sealed class Payload(byte[] bytes) : DeserializationContext
-    {
-        public override int PayloadLength => bytes.Length;
-
-        public override byte[] PayloadAsNewBuffer() => bytes;
-
-        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => new(bytes);
     }
 }

@@ -1,7 +1,7 @@
 using System.Buffers;
 using Grpc.Core;
 
-namespace ActorQuorum.Server.Grpc;
+namespace ActorQuorum.Server.Calls;
 
 /// <summary>Passes a message that did not arrive through gRPC to a method's marshaller.</summary>
 internal sealed class EncodedPayload(byte[] bytes) : DeserializationContext
