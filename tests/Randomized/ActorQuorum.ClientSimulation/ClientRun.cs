@@ -119,7 +119,7 @@ internal sealed class ClientRun
     /// <summary>A second cluster takes the address of one node. Then the other nodes restart, in turn or together.</summary>
     private void MeetStranger(ForeignClusterKind kind)
     {
-        var stranger = ForeignClusterNode.Start(_cluster, kind);
+        var stranger = ForeignCluster.Start(_cluster, kind);
         var keys = CountKeys(stranger.Node);
         var displaced = Pick(_cluster.Nodes);
         _cluster.TraceFault($"a second cluster ({kind}) takes the address of {displaced.Name}");

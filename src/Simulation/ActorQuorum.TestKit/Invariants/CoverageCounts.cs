@@ -147,7 +147,7 @@ public record CoverageCounts
     {
         ArgumentNullException.ThrowIfNull(other);
         Counters.Add(this, other);
-        Values.Add(other.Values);
+        Counters.Add(Values, other.Values);
     }
 
     /// <summary>

@@ -41,6 +41,4 @@ internal sealed record ValueCounts
 
     /// <summary>Snapshots that a node accepted because a corrupt value kept it from applying its log.</summary>
     public long SnapshotsForBlockedNodes { get; set; }
-
-    public void Add(ValueCounts other) => Counters.Add(this, other);
 }

@@ -1,5 +1,3 @@
-using ActorQuorum.TestKit.Invariants;
-
 namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
@@ -27,6 +25,4 @@ internal sealed record HolderCounts
 
     /// <summary>The number of steps and messages in which a holder did work that relies on the lock.</summary>
     public long WorkSteps { get; set; }
-
-    public void Add(HolderCounts other) => Counters.Add(this, other);
 }

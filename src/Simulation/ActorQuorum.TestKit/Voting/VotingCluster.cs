@@ -73,28 +73,6 @@ internal sealed class VotingCluster
         }
     }
 
-    public void RunFor(double seconds) => Simulation.RunFor(TimeSpan.FromSeconds(seconds));
-
-    /// <summary>Runs until a condition is true.</summary>
-    /// <returns>The virtual time that it took.</returns>
-    /// <exception cref="TimeoutException">The condition was not true in time.</exception>
-    public TimeSpan RunUntil(Func<bool> condition, string description, double withinSeconds)
-    {
-        var before = Now;
-        if (!Simulation.RunUntil(condition, TimeSpan.FromSeconds(withinSeconds)))
-            throw new TimeoutException($"did not happen within {withinSeconds} virtual seconds: {description}\n{Describe()}");
-        return Now - before;
-    }
-
-    /// <summary>Whether exactly these nodes are running, agree on one acting master, and have each other as members.</summary>
-    public bool IsAgreed(string master, params string[] others)
-    {
-        if (Running.Count() != 1 + others.Length || Masters.ToArray() is not [var only] || only.Name != master) return false;
-        var names = Running.Select(voter => voter.Name).Order(StringComparer.Ordinal);
-        if (!names.SequenceEqual(others.Append(master).Order(StringComparer.Ordinal))) return false;
-        return IsAgreed();
-    }
-
     /// <summary>Whether exactly one node acts as master, and all running nodes follow that master and are in its member list.</summary>
     public bool IsAgreed()
     {
@@ -108,9 +86,6 @@ internal sealed class VotingCluster
                 && voter.Core.Roster.Stamp == roster.Stamp
                 && roster.Contains(voter.Self!.Id));
     }
-
-    public TimeSpan RunUntilAgreed(double withinSeconds, string master, params string[] others) =>
-        RunUntil(() => IsAgreed(master, others), $"{master} is master of {string.Join(", ", others)}", withinSeconds);
 
     private void OnStopped(SimulatedVoter voter)
     {

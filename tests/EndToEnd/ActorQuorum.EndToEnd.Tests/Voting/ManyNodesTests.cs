@@ -16,10 +16,10 @@ public sealed class ManyNodesTests
     {
         var cluster = new VotingCluster(seed: 2);
         for (var i = 0; i < nodes; i++) cluster.Start($"n{i:00}");
-        for (var step = 0; step < 40 && !cluster.IsAgreed(); step++) cluster.RunFor(0.25);
+        for (var step = 0; step < 40 && !cluster.IsAgreed(); step++) cluster.Simulation.RunFor(TimeSpan.FromSeconds(0.25));
         var before = cluster.Network.SentBy.Values.Sum();
 
-        cluster.RunFor(1);
+        cluster.Simulation.RunFor(TimeSpan.FromSeconds(1));
 
         // A reply to the master takes the place of a regular beat.
         cluster.IsAgreed().ShouldBeTrue(cluster.Describe());

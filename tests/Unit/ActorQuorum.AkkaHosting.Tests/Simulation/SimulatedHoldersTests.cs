@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Invariants;
 using ActorQuorum.TestKit.Programs;
 using Akka.Util;
 using Xunit.Abstractions;
@@ -24,8 +25,8 @@ public sealed class SimulatedHoldersTests(ITestOutputHelper output)
         foreach (var seed in s_seeds.Union(Enumerable.Range(1, MinSeeds + 60)).TakeWhile((_, done) => done < MinSeeds || !HasReachedAll()))
         {
             var locks = Run((ulong)seed).Programs.Locks;
-            lease.Add(locks.GetCounts(LeaseWorkload.Name));
-            singleton.Add(locks.GetCounts(SingletonWorkload.Name));
+            Counters.Add(lease, locks.GetCounts(LeaseWorkload.Name));
+            Counters.Add(singleton, locks.GetCounts(SingletonWorkload.Name));
         }
 
         output.WriteLine($"lease: {lease}\nsingleton: {singleton}");

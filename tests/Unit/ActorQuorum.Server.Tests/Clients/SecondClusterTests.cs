@@ -1,4 +1,5 @@
 using ActorQuorum.Client;
+using ActorQuorum.ClientSimulation;
 using ActorQuorum.Copies;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
@@ -108,7 +109,7 @@ public sealed class SecondClusterTests
         var store = Connect();
         var watch = Watch(store);
         var copy = _program.Run(async _ => new LocalCopy(store, StoreRange.All));
-        var restored = ForeignClusterNode.Start(_cluster, ForeignClusterKind.Restored);
+        var restored = ForeignCluster.Start(_cluster, ForeignClusterKind.Restored);
         Put(store, "lost", "");
         CrashAll();
         _entrance.ForeignNodes["n1"] = restored;
@@ -136,7 +137,7 @@ public sealed class SecondClusterTests
     [Fact]
     public void A_holder_gives_up_before_another_client_takes_its_lock_in_a_restored_cluster()
     {
-        var restored = ForeignClusterNode.Start(_cluster, ForeignClusterKind.Restored);
+        var restored = ForeignCluster.Start(_cluster, ForeignClusterKind.Restored);
         var holder = Connect();
         var other = Connect();
         var lost = _program.Run(async _ => (await new QuorumLocks(holder).AcquireAsync("lock")).Lost);
@@ -234,7 +235,7 @@ public sealed class SecondClusterTests
 
     private void AddStranger(ForeignClusterKind kind, params string[] names)
     {
-        var stranger = ForeignClusterNode.Start(_cluster, kind);
+        var stranger = ForeignCluster.Start(_cluster, kind);
         foreach (var name in names) _entrance.ForeignNodes[name] = stranger;
     }
 

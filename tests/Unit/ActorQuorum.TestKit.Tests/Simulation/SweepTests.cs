@@ -54,7 +54,7 @@ public sealed class SweepTests(ITestOutputHelper output)
         run.Cluster.Nodes.ShouldAllBe(each => each.SoloNode == null, "after the faults, all nodes are in the original cluster");
         _counts.Add(counts);
         _faults.UnionWith(run.Faults);
-        _holders.Add(run.Programs.Locks.GetCounts(LockWorkload.LockName));
+        Counters.Add(_holders, run.Programs.Locks.GetCounts(LockWorkload.LockName));
         var node = run.Cluster.Members[0];
         if (options is { Compacts: true, CompactsItself: false } && node.CompactedRevision > node.Revision / 4) _compactedByClients++;
         if (options is { Compacts: false, CompactsItself: true } && node.CompactedRevision > 0) _compactedByNodes++;

@@ -15,7 +15,7 @@ public sealed class ValueFileTests
         var counts = new ValueCounts();
         foreach (var seed in s_seeds.Distinct().TakeWhile(_ => FindMissed(counts).Any()))
         {
-            counts.Add(new SimulationRun(new()
+            Counters.Add(counts, new SimulationRun(new()
             {
                 Seed = (ulong)seed, Nodes = 3, Duration = TimeSpan.FromSeconds(10), ValueFiles = true, Compacts = true,
                 Snapshots = true,
