@@ -48,8 +48,8 @@ internal static class AkkaInternals
         {
             var shell = props.Arguments.FirstOrDefault()
                 ?? throw PrivateMembers.CreateMissingMemberError(props.Type, $"the argument of {props.Type.Name}");
-            var graph = PrivateMembers.GetField(shell.GetType(), "_assembly").GetValue(shell)!;
-            foreach (var stage in (object[])PrivateMembers.GetField(graph.GetType(), "Stages").GetValue(graph)!)
+            var graph = PrivateMembers.Read(shell, "_assembly");
+            foreach (var stage in (object[])PrivateMembers.Read(graph, "Stages"))
                 if (stage.GetType().Assembly == props.Type.Assembly)
                     yield return stage.GetType().Name.Split('`')[0];
         }

@@ -14,12 +14,11 @@ internal sealed class BlockedStepMonitor
     private readonly Lock _gate = new();
     private Thread? _thread;
     private int _blockedSeconds;
-    private bool _hasInterrupted;
 
     /// <summary>How long one step may block, in real time.</summary>
     public int MaxSeconds { get; set; } = 20;
 
-    public bool HasInterrupted => _hasInterrupted;
+    public bool HasInterrupted { get; private set; }
 
     public void Start()
     {
@@ -45,13 +44,13 @@ internal sealed class BlockedStepMonitor
         _thread = null;
         _blockedSeconds = 0;
         _gate.Exit();
-        if (_hasInterrupted) ClearPendingInterrupt();
+        if (HasInterrupted) ClearPendingInterrupt();
     }
 
     /// <summary>Makes the step's current or next wait throw.</summary>
     public void Interrupt()
     {
-        _hasInterrupted = true;
+        HasInterrupted = true;
         _thread?.Interrupt();
     }
 
@@ -76,7 +75,7 @@ internal sealed class BlockedStepMonitor
 
     private void ClearPendingInterrupt()
     {
-        _hasInterrupted = false;
+        HasInterrupted = false;
         try
         {
             Thread.Sleep(0);

@@ -20,26 +20,44 @@ namespace ActorQuorum.TestKit.Runtime;
 /// </remarks>
 internal sealed class PoolCapture
 {
-    private static readonly Lazy<Members> s_members = new(() => new());
+    private const string LocalsType = "System.Threading.ThreadPoolWorkQueueThreadLocals";
 
-    private readonly Members _members = s_members.Value;
+    private readonly FieldInfo _currentLocals;
+    private readonly FieldInfo _slots;
+    private readonly FieldInfo _tail;
     private readonly object _locals;
     private readonly object _queue;
     private readonly Func<object?> _pop;
+    private readonly Action _refreshLoggingEnabled;
+    private readonly Action<Task, Thread?> _runTask =
+        PrivateMembers.GetMethod<Action<Task, Thread?>>(typeof(Task), null, "ExecuteDirectly");
+
     private (PoolGuest Guest, object?[] Slots, int Index)? _placeholder;
 
     public PoolCapture()
     {
-        _queue = Activator.CreateInstance(_members.LocalQueue.FieldType, nonPublic: true)!;
-        _pop = PrivateMembers.GetMethod<Func<object?>>(_queue.GetType(), _queue, "LocalPop");
+        var localsType = Type.GetType(LocalsType) ?? throw PrivateMembers.CreateMissingMemberError(typeof(Task), LocalsType);
+        var pool = PrivateMembers.GetField(typeof(ThreadPool), "s_workQueue").GetValue(null)!;
+        var localQueue = PrivateMembers.GetField(localsType, "workStealingQueue");
+        var queueType = localQueue.FieldType;
+        _currentLocals = PrivateMembers.GetField(localsType, "threadLocals");
+        _slots = PrivateMembers.GetField(queueType, "m_array");
+        _tail = PrivateMembers.GetField(queueType, "m_tailIndex");
+        _queue = Activator.CreateInstance(queueType, nonPublic: true)!;
+        _pop = PrivateMembers.GetMethod<Func<object?>>(queueType, _queue, "LocalPop");
+        _refreshLoggingEnabled = PrivateMembers.GetMethod<Action>(pool.GetType(), pool, "RefreshLoggingEnabled");
+
+        // PoolGuest looks for this method in stack traces, so check that it exists.
+        _ = PrivateMembers.GetMethod<Action<ExecutionContext, ContextCallback, object>>(
+            typeof(ExecutionContext), null, PoolGuest.NestedRun);
 
         // Bypass the constructor, which would register the queue with the pool, and suppress the finalizer, which would unregister it.
-        _locals = RuntimeHelpers.GetUninitializedObject(_members.Current.FieldType);
+        _locals = RuntimeHelpers.GetUninitializedObject(localsType);
 #pragma warning disable CA1816
         GC.SuppressFinalize(_locals);
 #pragma warning restore CA1816
-        _members.LocalQueue.SetValue(_locals, _queue);
-        _members.AssignedQueue.SetValue(_locals, _members.GlobalQueue);
+        localQueue.SetValue(_locals, _queue);
+        PrivateMembers.GetField(localsType, "assignedGlobalWorkItemQueue").SetValue(_locals, PrivateMembers.Read(pool, "workItems"));
     }
 
     /// <summary>The work items that were captured in the local queue. <see cref="Execute"/> runs one.</summary>
@@ -54,15 +72,15 @@ internal sealed class PoolCapture
     /// <summary>Installs the capturing queue on the current thread, and returns the previous state for <see cref="Detach"/>.</summary>
     public object? Attach()
     {
-        var previous = _members.Current.GetValue(null);
-        _members.Current.SetValue(null, _locals);
-        _members.RefreshLoggingEnabled();
+        var previous = _currentLocals.GetValue(null);
+        _currentLocals.SetValue(null, _locals);
+        _refreshLoggingEnabled();
         return previous;
     }
 
     public void Detach(object? previous)
     {
-        _members.Current.SetValue(null, previous);
+        _currentLocals.SetValue(null, previous);
         Collect();
     }
 
@@ -75,7 +93,7 @@ internal sealed class PoolCapture
         if (id is null) return;
         var guest = PoolGuest.Expect(id.Value);
         var slots = GetSlots();
-        var index = (int)_members.Tail.GetValue(_queue)! & (slots.Length - 1);
+        var index = (int)_tail.GetValue(_queue)! & (slots.Length - 1);
         slots[index] = guest;
         _placeholder = (guest, slots, index);
     }
@@ -97,11 +115,11 @@ internal sealed class PoolCapture
 
     public void Execute(object work)
     {
-        if (work is Task task) _members.RunTask(task, null);
+        if (work is Task task) _runTask(task, null);
         else ((IThreadPoolWorkItem)work).Execute();
     }
 
-    private object?[] GetSlots() => (object?[])_members.Slots.GetValue(_queue)!;
+    private object?[] GetSlots() => (object?[])_slots.GetValue(_queue)!;
 
     /// <summary>Determines which queue the previous work item went to, by checking whether its placeholder was overwritten.</summary>
     private void ResolvePlaceholder()
@@ -118,44 +136,5 @@ internal sealed class PoolCapture
 
         slots[index] = null;
         Guests.Enqueue(guest);
-    }
-
-    private sealed class Members
-    {
-        private const string LocalsType = "System.Threading.ThreadPoolWorkQueueThreadLocals";
-
-        public Members()
-        {
-            var locals = Type.GetType(LocalsType) ?? throw PrivateMembers.CreateMissingMemberError(typeof(Task), LocalsType);
-            var pool = PrivateMembers.GetField(typeof(ThreadPool), "s_workQueue").GetValue(null)!;
-            Current = PrivateMembers.GetField(locals, "threadLocals");
-            LocalQueue = PrivateMembers.GetField(locals, "workStealingQueue");
-            AssignedQueue = PrivateMembers.GetField(locals, "assignedGlobalWorkItemQueue");
-            Slots = PrivateMembers.GetField(LocalQueue.FieldType, "m_array");
-            Tail = PrivateMembers.GetField(LocalQueue.FieldType, "m_tailIndex");
-            GlobalQueue = PrivateMembers.GetField(pool.GetType(), "workItems").GetValue(pool)!;
-            RefreshLoggingEnabled = PrivateMembers.GetMethod<Action>(pool.GetType(), pool, "RefreshLoggingEnabled");
-
-            _ = PrivateMembers.GetMethod<Action<ExecutionContext, ContextCallback, object>>(
-                typeof(ExecutionContext), null, PoolGuest.NestedRun);
-
-            RunTask = PrivateMembers.GetMethod<Action<Task, Thread?>>(typeof(Task), null, "ExecuteDirectly");
-        }
-
-        public FieldInfo Current { get; }
-
-        public FieldInfo LocalQueue { get; }
-
-        public FieldInfo AssignedQueue { get; }
-
-        public FieldInfo Slots { get; }
-
-        public FieldInfo Tail { get; }
-
-        public object GlobalQueue { get; }
-
-        public Action RefreshLoggingEnabled { get; }
-
-        public Action<Task, Thread?> RunTask { get; }
     }
 }

@@ -13,15 +13,18 @@ internal static class PrivateMembers
     public static FieldInfo GetField(Type owner, string name) =>
         owner.GetField(name, Any) ?? throw CreateMissingMemberError(owner, $"{owner.Name}.{name}");
 
+    /// <summary>Reads a field that the object's own class declares, and that is never null.</summary>
+    public static object Read(object owner, string field) => GetField(owner.GetType(), field).GetValue(owner)!;
+
     /// <summary>
-    /// Returns a delegate for the method that has one of these names and a matching signature. A null target creates a static or
-    /// open-instance delegate.
+    /// Returns a delegate for the method that has this name and a matching signature. A null target creates a static or open-instance
+    /// delegate.
     /// </summary>
-    public static T GetMethod<T>(Type owner, object? target, params string[] names)
+    public static T GetMethod<T>(Type owner, object? target, string name)
         where T : Delegate =>
-        owner.GetMethods(Any).Where(method => names.Contains(method.Name))
+        owner.GetMethods(Any).Where(method => method.Name == name)
             .Select(method => (T?)Delegate.CreateDelegate(typeof(T), target, method, throwOnBindFailure: false))
-            .FirstOrDefault(bound => bound is not null) ?? throw CreateMissingMemberError(owner, $"{owner.Name}.{names[0]}");
+            .FirstOrDefault(bound => bound is not null) ?? throw CreateMissingMemberError(owner, $"{owner.Name}.{name}");
 
     /// <summary>Creates the exception for a missing member.</summary>
     /// <param name="libraryType">Any type of the library that lacks the member.</param>

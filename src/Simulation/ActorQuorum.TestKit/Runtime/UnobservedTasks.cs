@@ -53,13 +53,11 @@ internal static class UnobservedTasks
     /// </summary>
     private static IEnumerable<Exception> ReadUnobserved(Task task)
     {
-        var holder = Read(Read(task, typeof(Task), "m_contingentProperties"), "m_exceptionsHolder");
-        if ((bool)Read(holder, "m_isHandled")) return [];
-        var errors = ((IEnumerable<ExceptionDispatchInfo>)Read(holder, "m_faultExceptions")).Select(info => info.SourceException).ToList();
+        var properties = PrivateMembers.GetField(typeof(Task), "m_contingentProperties").GetValue(task)!;
+        var holder = PrivateMembers.Read(properties, "m_exceptionsHolder");
+        if ((bool)PrivateMembers.Read(holder, "m_isHandled")) return [];
+        var errors = ((IEnumerable<ExceptionDispatchInfo>)PrivateMembers.Read(holder, "m_faultExceptions"))
+            .Select(info => info.SourceException).ToList();
         return errors.Concat(new AggregateException(errors).Flatten().InnerExceptions);
     }
-
-    private static object Read(object owner, string field) => Read(owner, owner.GetType(), field);
-
-    private static object Read(object owner, Type type, string field) => PrivateMembers.GetField(type, field).GetValue(owner)!;
 }
