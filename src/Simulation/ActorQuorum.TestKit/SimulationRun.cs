@@ -174,7 +174,7 @@ public sealed class SimulationRun
         var windows = isWindows ? new WindowsDisks(Cluster, _options.Seed) : null;
         Cluster.RunFor(_options.Duration);
         Programs.EndFaults();
-        changes?.Stop();
+        changes?.IsStopped = true;
         upgrade?.Finish();
         nemesis.Stop();
         Cluster.Network.SnapshotCutPerThousand = 0;
@@ -306,15 +306,15 @@ public sealed class SimulationRun
         var keys = Cluster.Members.SelectMany(node => node.Content.Keys);
         if (keys.FirstOrDefault(key => key.StartsWith(SimulatedLeaseHolder.KeyPrefix, StringComparison.Ordinal)) is { } orphanedKey)
             throw new GuaranteeViolationException("LeaseTakesItsKeys", $"the key '{orphanedKey}' exists, but no lease does");
-        var contents = Cluster.Members
-            .Select(node => string.Join(' ', node.Content.OrderBy(pair => pair.Key, StringComparer.Ordinal)))
-            .Distinct().ToArray();
-        if (contents.Length > 1) throw new GuaranteeViolationException("SameState", string.Join("\n", contents));
+        RequireSameState(node => string.Join(' ', node.Content.OrderBy(pair => pair.Key, StringComparer.Ordinal)));
 
         // Also compare the revisions and the remaining history.
-        var digests = Cluster.Members
-            .Select(node => $"{node.Digest} at {node.Revision}, compacted {node.CompactedRevision}")
-            .Distinct().ToArray();
-        if (digests.Length > 1) throw new GuaranteeViolationException("SameState", string.Join("\n", digests));
+        RequireSameState(node => $"{node.Digest} at {node.Revision}, compacted {node.CompactedRevision}");
+    }
+
+    private void RequireSameState(Func<SimulatedNode, string> describe)
+    {
+        var states = Cluster.Members.Select(describe).Distinct().ToArray();
+        if (states.Length > 1) throw new GuaranteeViolationException("SameState", string.Join("\n", states));
     }
 }

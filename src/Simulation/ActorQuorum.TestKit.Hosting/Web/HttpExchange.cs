@@ -69,9 +69,7 @@ internal sealed class HttpExchange(UserProcess caller, IReadOnlyList<SimulatedPr
         }
 
         // Like a load balancer's health check, avoid a paused replica, because callers that wait for it would give its successor no work.
-        var now = caller.Host.Cluster.Now;
-        if (listening.Exists(replica => replica.Process.PausedUntil <= now))
-            listening.RemoveAll(replica => replica.Process.PausedUntil > now);
+        if (listening.Exists(replica => !replica.Process.IsPaused)) listening.RemoveAll(replica => replica.Process.IsPaused);
         var replica = listening.Count == 0 ? null : caller.Host.Random.Pick(listening);
         if (replica is null) Fail("the connection was refused, because no web server is running there", caller.Link.NextLatency());
         else if (!caller.Link.Reaches(replica.Name) || caller.Link.DropsRequests) Fail("no connection", s_lossDelay);

@@ -50,7 +50,8 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
     private void Deliver(string source, SimulatedSystem target, ActorPath to, object message, IActorRef? sender)
     {
         var description = $"{sender?.Path.ToString() ?? source} → {to}: {Describe(message)}";
-        if (Serialize(message, description) is not { } serialized) return;
+        var sent = SerializesMessages ? TryConvert(() => SerializedMessage.Serialize(message), description) : message;
+        if (sent is null) return;
         if (target.Process is not { IsStopped: false } process || Links.IsCut(source, target.Name) || Links.Chance(Links.LostPerThousand))
         {
             simulation.Trace.Add(TraceKind.Fault, $"lost {description}");
@@ -61,15 +62,11 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
         {
             var isCut = Links.IsCut(source, target.Name);
             simulation.Trace.Add(isCut ? TraceKind.Fault : TraceKind.Delivery, isCut ? $"lost {description}" : description);
-            if (!isCut && Deserialize(serialized, description) is { } deserialized) Deliver(target, to, deserialized, sender);
+            if (isCut) return;
+            var received = sent is SerializedMessage serialized ? TryConvert(serialized.Deserialize, description) : sent;
+            if (received is not null) Deliver(target, to, received, sender);
         });
     }
-
-    private object? Serialize(object message, string description) =>
-        TryConvert(() => SerializesMessages ? SerializedMessage.Serialize(message) : message, description);
-
-    private object? Deserialize(object message, string description) =>
-        TryConvert(() => message is SerializedMessage serialized ? serialized.Deserialize() : message, description);
 
     /// <summary>Runs a serializer. If it throws, this fails the simulation and returns null.</summary>
     private object? TryConvert(Func<object> convert, string description)

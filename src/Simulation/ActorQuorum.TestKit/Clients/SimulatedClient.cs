@@ -2,6 +2,7 @@ using ActorQuorum.Core;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Linearizability;
 using ActorQuorum.TestKit.Linearizability.Models;
+using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Clients;
 
@@ -11,6 +12,7 @@ namespace ActorQuorum.TestKit.Clients;
 /// </summary>
 internal sealed class SimulatedClient(
     SimulatedCluster cluster, SplitMix64 random, int number, TimeSpan meanPause, List<Operation<KeyValueInput, KeyValueOutput>> history)
+    : SimulatedAgent(cluster.Simulation)
 {
     private const int KeyCount = 5;
     private const int MaxPaddedLength = 80;
@@ -32,16 +34,13 @@ internal sealed class SimulatedClient(
     /// <summary>Whether values have random lengths, so that some stay in memory and others fill files.</summary>
     public bool PadsValues { get; init; }
 
-    public bool IsStopped { get; set; }
-
     public bool IsBusy { get; private set; }
 
     /// <summary>Schedules the next request after a random pause.</summary>
-    public void Start() => cluster.Simulation.After(random.Below(meanPause * 2), SendNextRequest);
+    public void Start() => After(random.Below(meanPause * 2), SendNextRequest);
 
     private void SendNextRequest()
     {
-        if (IsStopped) return;
         var node = SoloNode ?? ChooseNode();
         if (!node.IsRunning)
         {
@@ -55,7 +54,7 @@ internal sealed class SimulatedClient(
         IsBusy = true;
         var request = Send(node, input);
         request.Completed = () => Complete(node, request, input, key, calledAt);
-        if (request.IsEnded) Complete(node, request, input, key, calledAt);
+        if (request.IsEnded) request.Completed();
     }
 
     /// <summary>
@@ -66,13 +65,8 @@ internal sealed class SimulatedClient(
     {
         var randomIndex = (int)random.Below(cluster.Nodes.Count);
         if (random.OneIn(2)) return cluster.Nodes[randomIndex];
-        for (var i = 0; i < cluster.Nodes.Count; i++)
-        {
-            var node = cluster.Nodes[(randomIndex + i) % cluster.Nodes.Count];
-            if (node.IsRunning && node.Role == Role.Leader) return node;
-        }
-
-        return cluster.Nodes[randomIndex];
+        return cluster.Nodes.Skip(randomIndex).Concat(cluster.Nodes).FirstOrDefault(node => node.IsRunning && node.Role == Role.Leader)
+            ?? cluster.Nodes[randomIndex];
     }
 
     private KeyValueInput CreateRandomInput(string key, string? lastSeen) => random.Below(4) switch

@@ -1,6 +1,7 @@
 using ActorQuorum.Core;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Clients;
 
@@ -9,7 +10,7 @@ namespace ActorQuorum.TestKit.Clients;
 /// abandons or revokes the lease and starts over. It checks that the key exists until the TTL of the last confirmed keep-alive has passed,
 /// and that the key is deleted with the lease.
 /// </summary>
-internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 random, int number)
+internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 random, int number) : SimulatedAgent(cluster.Simulation)
 {
     public const string KeyPrefix = "held by ";
 
@@ -29,8 +30,6 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
     /// <summary>The earliest time at which the lease may expire, according to the last confirmed grant or keep-alive.</summary>
     private TimeSpan _validUntil;
-
-    public bool IsStopped { get; set; }
 
     public bool IsBusy { get; private set; }
 
@@ -182,10 +181,4 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
             onCompleted(request);
         }
     }
-
-    /// <summary>Schedules an action, which is skipped if the client has been stopped by then.</summary>
-    private void After(TimeSpan delay, Action action) => cluster.Simulation.After(delay, () =>
-    {
-        if (!IsStopped) action();
-    });
 }

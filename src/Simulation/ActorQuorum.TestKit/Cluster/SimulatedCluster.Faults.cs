@@ -11,7 +11,6 @@ public sealed partial class SimulatedCluster
     /// <param name="mode">The effect on bytes that were not flushed.</param>
     public void Crash(SimulatedNode node, CrashMode mode = CrashMode.LoseUnsynced)
     {
-        ArgumentNullException.ThrowIfNull(node);
         RequireInCluster(node);
         TraceFault($"crash {node.Name} {mode}");
         node.Program?.Current.Crash();
@@ -24,8 +23,7 @@ public sealed partial class SimulatedCluster
     public void HandOver(SimulatedNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        TraceFault($"hand over {node.Name}");
-        Invariants.Recorder?.FaultInjected("hand-over", node);
+        TraceFault("hand-over", node, $"hand over {node.Name}");
         node.Actors?.HandOver();
     }
 
@@ -40,8 +38,7 @@ public sealed partial class SimulatedCluster
             return;
         }
 
-        TraceFault($"stop {node.Name}");
-        Invariants.Recorder?.FaultInjected("stop", node);
+        TraceFault("stop", node, $"stop {node.Name}");
         node.Stop(() =>
         {
             Coverage.CleanStops++;
@@ -57,9 +54,8 @@ public sealed partial class SimulatedCluster
     /// <exception cref="IOException">The node's data is corrupt, so it does not start.</exception>
     public void Restart(SimulatedNode node)
     {
-        ArgumentNullException.ThrowIfNull(node);
         RequireInCluster(node);
-        if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
+        RequireCrashed(node);
         TraceFault($"restart {node.Name}");
         if (node.Program is { } program) Restart(program);
         else node.Start();
@@ -82,8 +78,7 @@ public sealed partial class SimulatedCluster
     public void FailNextFlush(SimulatedNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        TraceFault($"the next flush of {node.Name} fails");
-        Invariants.Recorder?.FaultInjected("flush-fails", node);
+        TraceFault("flush-fails", node, $"the next flush of {node.Name} fails");
         node.Disk.FailNextFlush();
     }
 
@@ -102,11 +97,16 @@ public sealed partial class SimulatedCluster
     /// <param name="node">The node.</param>
     public void Wipe(SimulatedNode node)
     {
-        ArgumentNullException.ThrowIfNull(node);
-        if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
+        RequireCrashed(node);
         TraceFault($"wipe {node.Name}");
         node.WipeDisk();
         Invariants.Recorder?.DiskChanged("wipe", node);
         Coverage.Wipes++;
+    }
+
+    private static void RequireCrashed(SimulatedNode node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
     }
 }

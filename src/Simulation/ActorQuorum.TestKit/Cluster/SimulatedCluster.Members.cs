@@ -36,8 +36,7 @@ public sealed partial class SimulatedCluster
     /// <param name="node">The node.</param>
     public void Join(SimulatedNode node)
     {
-        ArgumentNullException.ThrowIfNull(node);
-        if (node.IsRunning) throw new InvalidOperationException($"{node.Name} is running; crash it first");
+        RequireCrashed(node);
         RequireInCluster(node);
         TraceFault($"join {node.Name}");
         if (node.HasProcess) Crash(node);

@@ -106,5 +106,5 @@ public sealed partial class SimulatedCluster
     internal bool ReachesMajority(SimulatedNode node) => IsAwake(node) && node.Core.Membership.IsQuorum(id => id == node.Id
         || (_nodes.Exists(other => other.Id == id && IsAwake(other)) && !Network.IsCut(node.Id, id) && !Network.IsCut(id, node.Id)));
 
-    private bool IsAwake(SimulatedNode node) => node.IsRunning && node.Process!.PausedUntil <= Now;
+    private static bool IsAwake(SimulatedNode node) => node.Process is { IsStopped: false, IsPaused: false };
 }

@@ -54,8 +54,7 @@ public sealed partial class SimulatedCluster
     internal void RestoreCopy(SimulatedNode node, DirectoryCopy copy)
     {
         RequireStopped(node);
-        TraceFault($"an old copy replaces the directory of {node.Name}");
-        Invariants.Recorder?.FaultInjected("old-copy", node);
+        TraceFault("old-copy", node, $"an old copy replaces the directory of {node.Name}");
         Coverage.OldCopies++;
         node.RestoreCopy(copy);
     }
@@ -105,13 +104,13 @@ public sealed partial class SimulatedCluster
 
     private static void RequireStopped(SimulatedNode node)
     {
-        ArgumentNullException.ThrowIfNull(node);
         RequireInCluster(node);
         if (node.HasProcess) throw new InvalidOperationException($"{node.Name} is running; stop or crash it first");
     }
 
     private static void RequireInCluster(SimulatedNode node)
     {
+        ArgumentNullException.ThrowIfNull(node);
         if (node.SoloNode is not null)
             throw new InvalidOperationException($"{node.Name} has left its cluster; reset the node that MakeSolo returned");
         if (node.OriginalNode is { } original && original.SoloNode != node)

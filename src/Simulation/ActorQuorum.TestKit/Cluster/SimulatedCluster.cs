@@ -198,6 +198,13 @@ public sealed partial class SimulatedCluster
         Simulation.Timeline.Note(Now, "test", text);
     }
 
+    /// <summary>Records a node's fault in the trace, and under the name <paramref name="kind"/> in the recording.</summary>
+    internal void TraceFault(string kind, SimulatedNode node, FormattableString what)
+    {
+        TraceFault(what);
+        Invariants.Recorder?.FaultInjected(kind, node);
+    }
+
     /// <summary>Creates a member with placeholder peer and client addresses.</summary>
     private static MemberContact CreateContact(int number) => new($"n{number}", $"n{number}:1", $"n{number}:2");
 

@@ -405,4 +405,21 @@ public sealed partial class SimulatedNode
     internal Entry GetEntry(long index) => index >= Core.Log.FirstLoadedIndex ? Core.Log[index] : RecordedLog![index];
 
     internal void Pause(TimeSpan duration) => Process?.Pause(duration);
+
+    /// <summary>
+    /// Opens a backup, and passes it to <paramref name="read"/> after a delay. Nothing is read if the backup cannot be opened or is
+    /// aborted, or if the node has stopped or restarted by then.
+    /// </summary>
+    internal void ReadBackupAfter(TimeSpan delay, Action<SnapshotExport> read)
+    {
+        var actors = Actors!;
+        actors.Export(new(export => _simulation.After(delay, () => ReadIfOpen(export)), static (_, _) => { }));
+
+        void ReadIfOpen(SnapshotExport export)
+        {
+            if (Actors != actors || !IsRunning) return;
+            using var open = export;
+            if (!export.Aborted.IsCancellationRequested) read(export);
+        }
+    }
 }

@@ -83,7 +83,7 @@ public sealed partial class SimulatedProgram
 
     internal string Describe() =>
         !IsRunning ? $"{Name} stopped"
-        : _host.Cluster.Now < Process.PausedUntil ? $"{Name} paused"
+        : Process.IsPaused ? $"{Name} paused"
         : _process.Calls.PendingOperations.Any()
             ? $"{Name} {string.Join(", and ", _process.Calls.PendingOperations.Take(MaxDescribedOperations))}"
         : IsCompleted ? $"{Name} completed"

@@ -155,9 +155,7 @@ internal sealed class ValueInspector(SimulatedNode node)
     {
         var path = run.Store.Files.GetPath(run.File.Number, isIndex: true);
         if (node.Disk.FilesUnder(node.ValueDirectory).All(file => file.Path != path)) return 0;
-        using var file = node.Disk.OpenRead(path);
-        var bytes = new byte[file.Length];
-        return Crc32C.Append(0, bytes.AsSpan(0, file.Read(0, bytes)));
+        return Crc32C.Append(0, node.Disk.Bytes(path));
     }
 
     /// <summary>Returns the location of a value that the current state needs but cannot read, or null.</summary>

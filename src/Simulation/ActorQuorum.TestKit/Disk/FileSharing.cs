@@ -37,7 +37,7 @@ internal sealed class FileSharing
 
     public void RequireUnused(string path, string change)
     {
-        if (_handles.Exists(handle => handle.HasPath(path)))
+        if (IsOpen(path))
             throw new SharingViolationException($"{path} cannot be {change}, because a file with that name is still open.");
     }
 

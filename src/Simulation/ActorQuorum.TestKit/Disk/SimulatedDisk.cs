@@ -34,7 +34,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private int _boots;
     private string? _failingSuffix;
     private long _writableBytes = long.MaxValue;
-    private int _stepsLeft = int.MaxValue;
+    private long _stepsLeft = long.MaxValue;
 
     /// <summary>The number of operations so far that change the disk. <see cref="LosePowerAfter"/> counts in the same unit.</summary>
     public int Steps { get; private set; }
@@ -88,7 +88,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     {
         _failingSuffix = null;
         _writableBytes = long.MaxValue;
-        _stepsLeft = int.MaxValue;
+        _stepsLeft = long.MaxValue;
         LosesPowerAt = null;
     }
 
@@ -290,8 +290,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             _stepsLeft = 0;
         if (_stepsLeft == 0)
             throw new IOException($"The power is off: cannot {operation}.");
-        if (_stepsLeft != int.MaxValue)
-            _stepsLeft--;
+        _stepsLeft--;
     }
 
     /// <summary>A creation (only To), a rename (both) or a deletion (only From).</summary>
@@ -341,8 +340,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             long bytesWritten = Math.Min(Math.Min(bytes.Length, disk._writableBytes), Math.Max(0, disk.GetFreeBytes(path)));
             content.Append(bytes[..(int)bytesWritten]);
             disk.WrittenBytes += bytesWritten;
-            if (disk._writableBytes != long.MaxValue)
-                disk._writableBytes -= bytesWritten;
+            disk._writableBytes -= bytesWritten;
             if (bytesWritten == bytes.Length)
                 return;
             if (disk._writableBytes == 0)

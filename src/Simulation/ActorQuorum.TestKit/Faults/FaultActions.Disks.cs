@@ -18,10 +18,9 @@ internal sealed partial class FaultActions
     private static readonly TimeSpan ReclaimPollPeriod = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan MaxReclaimTime = TimeSpan.FromMilliseconds(600);
 
-    public void HangDisk(SimulatedNode node, TimeSpan duration, bool isOnlyLog)
+    private void HangDisk(SimulatedNode node, TimeSpan duration, bool isOnlyLog)
     {
-        cluster.TraceFault($"the disk of {node.Name} hangs for {duration.TotalMilliseconds:F0} ms");
-        cluster.Invariants.Recorder?.FaultInjected("hung-disk", node);
+        cluster.TraceFault("hung-disk", node, $"the disk of {node.Name} hangs for {duration.TotalMilliseconds:F0} ms");
         RecordDelay(node, duration);
         node.Machine.HangDisk(duration, isOnlyLog);
     }

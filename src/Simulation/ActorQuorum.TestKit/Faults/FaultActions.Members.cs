@@ -35,8 +35,6 @@ internal sealed partial class FaultActions
         var side = favoredVoters.Select(voter => voter.Id).Where(id => id != leader.Id)
             .OrderBy(id => otherVoters.Any(other => other.Id == id)).Take((favoredVoters.Length / 2) + 1).ToHashSet();
         if (random.OneIn(2)) TakeDown(leader, CrashMode.ProcessOnly, duration);
-        var sides = cluster.Nodes.GroupBy(node => side.Contains(node.Id))
-            .Select(group => group.Select(node => node.Name).ToArray()).ToArray();
-        BeginNetworkFault(() => cluster.AddPartition(sides), duration);
+        Split(node => side.Contains(node.Id), duration);
     }
 }

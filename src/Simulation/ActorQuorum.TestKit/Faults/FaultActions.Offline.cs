@@ -1,11 +1,15 @@
+using ActorQuorum.Core.Clusters;
+using ActorQuorum.Requests;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;
 
-// The simulator's faults that replace a node's data directory: deleted log files, a reset, and going solo (forming a new single-node
-// cluster, like etcd's --force-new-cluster). To the cluster, each of them looks like a lost disk.
+// The simulator's faults that replace a node's data directory: deleted log files, a reset, a restored backup, and going solo (forming a
+// new single-node cluster, like etcd's --force-new-cluster). To the cluster, each of them looks like a lost disk.
 internal sealed partial class FaultActions
 {
+    private const int BackupReaders = 3;
+
     private readonly List<SoloRun> _soloRuns = [];
     private FileLossFault? _fileLoss;
 
@@ -39,7 +43,7 @@ internal sealed partial class FaultActions
     /// <summary>
     /// Runs a node as its own cluster for twice <paramref name="duration"/>, and then returns it to its original cluster.
     /// </summary>
-    public void RunSolo(SimulatedNode soloNode, TimeSpan duration)
+    private void RunSolo(SimulatedNode soloNode, TimeSpan duration)
     {
         var soloRun = new SoloRun(cluster, random, after, soloNode);
         _soloRuns.Add(soloRun);
@@ -64,5 +68,48 @@ internal sealed partial class FaultActions
         _downNodes.Add(node.Number);
         cluster.Crash(node, random.PickCrashMode());
         cluster.FillDisk(node, long.MaxValue);
+    }
+
+    /// <summary>
+    /// Reads several backups concurrently from a running node, and restores one of them on a random node after the cluster has made further
+    /// progress. That node runs as a fork (a restore drill) for a while, and then rejoins.
+    /// </summary>
+    private void BackUpAndRestore(SimulatedNode source, TimeSpan duration)
+    {
+        if (!source.IsRunning) return;
+
+        // Only the first backup that can be read is restored.
+        var hasBackup = false;
+        for (var reader = 0; reader < BackupReaders; reader++) source.ReadBackupAfter(random.Below(duration / 2), Read);
+
+        void Read(SnapshotExport export)
+        {
+            if (hasBackup) return;
+            var backup = new byte[export.SizeBytes];
+            try
+            {
+                export.Read(0, backup);
+            }
+
+            // A backup may fail if another fault has corrupted one of the node's value files.
+            catch (QuorumException rejection) when (rejection.Error == QuorumError.Refused && source.Values.WasCorrupted)
+            {
+                return;
+            }
+
+            hasBackup = true;
+            after(duration / 2, () => Restore(backup, duration));
+        }
+    }
+
+    private void Restore(byte[] backup, TimeSpan duration)
+    {
+        var node = random.Pick(cluster.Nodes);
+
+        // The restore destroys the node's data, which the cluster must be able to survive. The node must also store its data on disk, and
+        // be an initial member.
+        if (!CanSurviveDiskLoss(node) || !node.IsDurable || node.Identity.IsJoining) return;
+        StopForMaintenance(node);
+        RunSolo(cluster.RestoreBackup(node, backup, ClusterIntent.Fork), duration);
     }
 }

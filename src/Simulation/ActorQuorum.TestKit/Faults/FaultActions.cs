@@ -1,8 +1,10 @@
 using ActorQuorum.Core;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
+using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Faults;
 
@@ -84,9 +86,9 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.OldCopy: new OldCopyFault(cluster, random, after, this, node).Begin(duration); break;
             case FaultKind.HungDisk: HangDisk(node, duration * 2, isOnlyLog: random.OneIn(2)); break;
             case FaultKind.WallClock: SetWallClock(node); break;
-            case FaultKind.Restore: new RestoreFault(cluster, random, after, this).Begin(node, duration); break;
-            case FaultKind.StraySnapshot: new StraySnapshotFault(cluster, random, after, this).Begin(node, duration); break;
-            case FaultKind.StalledActor: new StalledActorFault(cluster, random, after).Begin(node, duration); break;
+            case FaultKind.Restore: BackUpAndRestore(node, duration); break;
+            case FaultKind.StraySnapshot: SendStraySnapshot(node, duration); break;
+            case FaultKind.StalledActor: StallActor(node, duration); break;
             case FaultKind.DamageValues: new ValueCorruptionFault(cluster, random, after, this, node).Begin(duration); break;
             case FaultKind.LoseFiles: LoseFiles(node, duration); break;
             case FaultKind.InterruptedReclaim: InterruptReclaim(node, cluster.Now + duration, duration); break;
@@ -197,7 +199,13 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         var remainingMinority = (cluster.Nodes.Count - 1) / 2 - 1;
         bool IsOnTargetSide(SimulatedNode other) =>
             other == node || (random.OneIn(2) && (!isMinority || remainingMinority-- > 0));
-        var sides = cluster.Nodes.GroupBy(IsOnTargetSide).Select(side => side.Select(node => node.Name).ToArray()).ToArray();
+        Split(IsOnTargetSide, duration);
+    }
+
+    /// <summary>Partitions the network into the nodes that satisfy the condition and the others.</summary>
+    private void Split(Func<SimulatedNode, bool> isOnOneSide, TimeSpan duration)
+    {
+        var sides = cluster.Nodes.GroupBy(isOnOneSide, node => node.Name).Select(side => side.ToArray()).ToArray();
         BeginNetworkFault(() => cluster.AddPartition(sides), duration);
     }
 
@@ -228,8 +236,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     {
         var error = random.OneIn(2) ? TimeSpan.FromHours(1) : random.Below(MaxWallClockError);
         node.Machine.WallClockError = random.OneIn(2) ? error : -error;
-        cluster.TraceFault($"the wall clock of {node.Name} is wrong by {node.Machine.WallClockError.TotalHours:F0} hours");
-        cluster.Invariants.Recorder?.FaultInjected("wall-clock", node);
+        cluster.TraceFault(
+            "wall-clock", node, $"the wall clock of {node.Name} is wrong by {node.Machine.WallClockError.TotalHours:F0} hours");
     }
 
     /// <summary>Simulates CPU starvation: each run of an actor's mailbox (a <i>turn</i>) starts after a random delay.</summary>
@@ -237,5 +245,24 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     {
         node.MaxTurnDelay = TimeSpan.FromMilliseconds(MinTurnDelayMilliseconds * random.PickPowerOfTwo(TurnDelayDoublings));
         after(duration, () => node.MaxTurnDelay = TimeSpan.Zero);
+    }
+
+    /// <summary>
+    /// Suspends one actor of a node while the node's Raft state machine keeps running. If the node is the leader, it loses and regains the
+    /// leadership in the meantime, so that the actor resumes with state that is two terms out of date.
+    /// </summary>
+    private void StallActor(SimulatedNode node, TimeSpan duration)
+    {
+        if (!node.IsRunning) return;
+        var actors = node.Actors!.Host;
+        var actor = random.Below(4) switch { 0 => actors.Storage, 1 => actors.Maintenance, _ => actors.Node };
+        cluster.TraceFault(
+            "stalled-actor", node, $"the actor {actor.Path.Name} of {node.Name} stalls for {duration.TotalMilliseconds:F0} ms");
+        node.Machine.Clock.Process!.Stall(actor.Path, duration);
+        if (node.Role != Role.Leader) return;
+
+        // Transfer the leadership to another node, and later back to this one.
+        after(duration / 4, () => actors.Election.Tell(HandOver.Instance));
+        after(duration * 3 / 4, () => cluster.Leader?.Actors!.HandOver(node.Id));
     }
 }

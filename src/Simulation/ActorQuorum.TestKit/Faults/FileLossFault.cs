@@ -21,8 +21,7 @@ internal sealed class FileLossFault(
     public bool TryBegin(TimeSpan downtime)
     {
         if (node.Disk.FilesUnder(node.LogDirectory) is not [.., var current] segments) return false;
-        cluster.TraceFault($"log files of {node.Name} are deleted");
-        cluster.Invariants.Recorder?.FaultInjected("lose-files", node);
+        cluster.TraceFault("lose-files", node, $"log files of {node.Name} are deleted");
         if (random.OneIn(2))
             foreach (var (path, _) in segments.SkipLast(1)) node.Disk.Unlink(path);
         var content = node.Disk.Unlink(current.Path);

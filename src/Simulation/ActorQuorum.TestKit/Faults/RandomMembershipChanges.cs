@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
 
@@ -9,7 +11,7 @@ namespace ActorQuorum.TestKit.Faults;
 /// Simulates an operator who keeps changing the membership while other faults occur. Requests go to a random node. New nodes
 /// start early, late or never. Removed nodes may keep running for a while, and may return with their old disk or an empty one.
 /// </summary>
-internal sealed class RandomMembershipChanges
+internal sealed class RandomMembershipChanges : SimulatedAgent
 {
     private const int MinVoters = 3;
     private const int MaxVoters = 7;
@@ -19,16 +21,14 @@ internal sealed class RandomMembershipChanges
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(6);
     private readonly SimulatedCluster _cluster;
     private readonly SplitMix64 _random;
-    private bool _isStopped;
 
     public RandomMembershipChanges(SimulatedCluster cluster, ulong seed)
+        : base(cluster.Simulation)
     {
         _cluster = cluster;
         _random = new(seed ^ 0x3E3B_E25C_11A6_6E55);
         After(_random.Between(MaxPause, MaxPause * 2), MakeNextChange);
     }
-
-    public void Stop() => _isStopped = true;
 
     private void MakeNextChange()
     {
@@ -42,7 +42,7 @@ internal sealed class RandomMembershipChanges
         {
             case 0 or 1 or 2: Grow(members); break;
             case 3 or 4: Shrink(members); break;
-            case 5: AddLearner(members); break;
+            case 5: Add(members, count: 1, newcomers => new AddLearners(newcomers)); break;
             case 6: Promote(members); break;
             default: RequestInvalidChange(members); break;
         }
@@ -52,18 +52,17 @@ internal sealed class RandomMembershipChanges
     private void Grow(Membership members)
     {
         if (members.Voters.Length >= MaxVoters) return;
-        var newcomers = ChooseNonMembers(members, 1 + (int)_random.Below(2));
-        if (newcomers.Count == 0) return;
-        SendToRandomNode(new AttachMembers(SimulatedCluster.ToNewcomers(newcomers), _random.Between(MaxStartDelay, MaxTimeout)));
-        foreach (var newcomer in newcomers) MaybeStartLater(newcomer);
+        Add(members, 1 + (int)_random.Below(2), newcomers => new AttachMembers(newcomers, _random.Between(MaxStartDelay, MaxTimeout)));
     }
 
-    private void AddLearner(Membership members)
+    private void Add(Membership members, int count, Func<ImmutableArray<Newcomer>, MembershipChange> createChange)
     {
-        var newcomers = ChooseNonMembers(members, 1);
-        if (newcomers.Count == 0) return;
-        SendToRandomNode(new AddLearners(SimulatedCluster.ToNewcomers(newcomers)));
-        foreach (var newcomer in newcomers) MaybeStartLater(newcomer);
+        var nonMembers = _cluster.Nodes.Where(node => members.Find(node.Id) is null).ToList();
+        while (nonMembers.Count < count && _cluster.Nodes.Count < MaxNodes) nonMembers.Add(_cluster.Add());
+        while (nonMembers.Count > count) nonMembers.RemoveAt((int)_random.Below(nonMembers.Count));
+        if (nonMembers.Count == 0) return;
+        SendToRandomNode(createChange(SimulatedCluster.ToNewcomers(nonMembers)));
+        nonMembers.ForEach(MaybeStartLater);
     }
 
     private void Promote(Membership members)
@@ -87,7 +86,8 @@ internal sealed class RandomMembershipChanges
         if (FindNode(target.Id) is not { } node || _random.OneIn(2)) return;
         After(_random.Below(MaxStartDelay), () =>
         {
-            if (!node.IsRunning || IsMember(node)) return;
+            // Without a leader the membership is unknown, and every running node counts as a member.
+            if (!node.IsRunning || _cluster.Members.Contains(node)) return;
             node.IsOutOfService = true;
             _cluster.Crash(node);
         });
@@ -107,14 +107,6 @@ internal sealed class RandomMembershipChanges
     {
         var node = _random.Pick(_cluster.Nodes);
         if (node.IsRunning) _cluster.RequestMembershipChange(node, change);
-    }
-
-    private List<SimulatedNode> ChooseNonMembers(Membership members, int count)
-    {
-        var nonMembers = _cluster.Nodes.Where(node => members.Find(node.Id) is null).ToList();
-        while (nonMembers.Count < count && _cluster.Nodes.Count < MaxNodes) nonMembers.Add(_cluster.Add());
-        while (nonMembers.Count > count) nonMembers.RemoveAt((int)_random.Below(nonMembers.Count));
-        return nonMembers;
     }
 
     /// <summary>
@@ -163,13 +155,5 @@ internal sealed class RandomMembershipChanges
     private bool HasLostDisk(Membership members, MemberId removedId) => members.Voters.Select(voter => FindNode(voter.Id)).Any(
         node => node is not { IsDirectoryRegistered: true } && (node?.SoloNode is null || node.Id != removedId));
 
-    /// <summary>Whether the leader lists the node as a member. Without a leader this is unknown, and the node counts as a member.</summary>
-    private bool IsMember(SimulatedNode node) => _cluster.Leader is not { } leader || leader.Core.Membership.Find(node.Id) is not null;
-
     private SimulatedNode? FindNode(MemberId id) => _cluster.Nodes.FirstOrDefault(node => node.Id == id);
-
-    private void After(TimeSpan delay, Action action) => _cluster.Simulation.After(delay, () =>
-    {
-        if (!_isStopped) action();
-    });
 }

@@ -1,6 +1,7 @@
 using ActorQuorum.Core;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
+using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
 
@@ -8,7 +9,7 @@ namespace ActorQuorum.TestKit.Faults;
 /// Simulates an operator who installs a newer release on one node after another while other faults occur. Sometimes the operator downgrades
 /// a node, even after the feature level (the cluster-wide version) has risen. Nodes that are added later may run either release.
 /// </summary>
-internal sealed class RollingUpgrade
+internal sealed class RollingUpgrade : SimulatedAgent
 {
     private const int StepsPerDowngrade = 5;
     private const int PauseDoublings = 4;
@@ -18,21 +19,21 @@ internal sealed class RollingUpgrade
     private readonly Nemesis _nemesis;
     private readonly SplitMix64 _random;
     private readonly TimeSpan _maxPause;
-    private bool _isStopped;
 
     public RollingUpgrade(SimulatedCluster cluster, Nemesis nemesis, ulong seed)
+        : base(cluster.Simulation)
     {
         _cluster = cluster;
         _nemesis = nemesis;
         _random = new(seed ^ 0x0B64_ADE5);
         _maxPause = MinPause * _random.PickPowerOfTwo(PauseDoublings);
-        cluster.Simulation.After(_maxPause, Step);
+        After(_maxPause, Step);
     }
 
     /// <summary>Installs the newer release everywhere. The nodes that still run the older one are killed, and must be restarted.</summary>
     public void Finish()
     {
-        _isStopped = true;
+        IsStopped = true;
         foreach (var node in _cluster.Nodes)
         {
             node.InstalledRelease = SimulatedReleases.Newer;
@@ -42,7 +43,6 @@ internal sealed class RollingUpgrade
 
     private void Step()
     {
-        if (_isStopped) return;
         var release = _random.OneIn(StepsPerDowngrade) ? SimulatedReleases.Older : SimulatedReleases.Newer;
         if (_cluster.Nodes.Where(node => node.InstalledRelease != release).ToList() is { Count: > 0 } candidates)
         {
@@ -53,6 +53,6 @@ internal sealed class RollingUpgrade
             if (node.IsRunning) _nemesis.Restart(node, _random.Below(MaxDowntime));
         }
 
-        _cluster.Simulation.After(_random.Below(_maxPause), Step);
+        After(_random.Below(_maxPause), Step);
     }
 }

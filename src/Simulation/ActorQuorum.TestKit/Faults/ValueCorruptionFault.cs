@@ -47,8 +47,7 @@ internal sealed class ValueCorruptionFault(
         if (node.Values.Store is not { Files.IsEmpty: false } || !node.IsRunning || actions.IsDown(node)) return false;
         if (cluster.Members.Count <= 2 || !cluster.HasHealthyMembers) return false;
         if (cluster.Nodes.Any(other => other != node && other.Values.HasCorruption)) return false;
-        cluster.TraceFault($"value files of {node.Name} are damaged");
-        cluster.Invariants.Recorder?.FaultInjected("damage-values", node);
+        cluster.TraceFault("damage-values", node, $"value files of {node.Name} are damaged");
         return true;
     }
 

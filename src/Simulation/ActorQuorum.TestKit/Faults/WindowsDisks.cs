@@ -1,6 +1,7 @@
 using ActorQuorum.Core;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
+using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
 
@@ -9,7 +10,7 @@ namespace ActorQuorum.TestKit.Faults;
 /// files open. It checks that a running node never blocks on deleting an obsolete file, and that the node deletes the file once it is
 /// released.
 /// </summary>
-internal sealed class WindowsDisks
+internal sealed class WindowsDisks : SimulatedAgent
 {
     private const int SeedsPerWindows = 4;
 
@@ -19,9 +20,9 @@ internal sealed class WindowsDisks
 
     private readonly SimulatedCluster _cluster;
     private readonly SplitMix64 _random;
-    private bool _isStopped;
 
     public WindowsDisks(SimulatedCluster cluster, ulong seed)
+        : base(cluster.Simulation)
     {
         _cluster = cluster;
         _random = new(seed ^ 0x4E1D_F11E);
@@ -34,7 +35,7 @@ internal sealed class WindowsDisks
     /// <exception cref="TimeoutException">A file could not be deleted in time.</exception>
     public void Finish(double seconds)
     {
-        _isStopped = true;
+        IsStopped = true;
         foreach (var node in _cluster.Nodes) node.Disk.Windows?.ReleaseAll();
         _cluster.RunUntil(
             () => !_cluster.Members.SelectMany(node => node.Disk.Windows?.Undeleted ?? []).Any(Path.HasExtension),
@@ -43,7 +44,6 @@ internal sealed class WindowsDisks
 
     private void HoldRandomFiles()
     {
-        if (_isStopped) return;
         foreach (var node in _cluster.Nodes)
         {
             // A fault may have replaced the disk, so attach the file holders again if they are missing.
@@ -56,7 +56,7 @@ internal sealed class WindowsDisks
             holders.Hold(path, _random.Between(s_period, s_maxBackup), allowsWriters: node.Disk.IsOpen(path) || _random.OneIn(2));
         }
 
-        _cluster.Simulation.After(s_period, HoldRandomFiles);
+        After(s_period, HoldRandomFiles);
     }
 
     private ExternalFileHolders CreateHolders(SimulatedNode node)
@@ -64,7 +64,7 @@ internal sealed class WindowsDisks
         var holders = new ExternalFileHolders();
         holders.Written = path =>
         {
-            if (!_isStopped && _random.OneIn(4)) holders.Hold(path, _random.Below(s_maxScan), allowsWriters: false);
+            if (!IsStopped && _random.OneIn(4)) holders.Hold(path, _random.Below(s_maxScan), allowsWriters: false);
         };
         holders.DeleteWaits = (path, time) =>
         {

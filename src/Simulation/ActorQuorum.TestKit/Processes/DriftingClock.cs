@@ -40,7 +40,7 @@ internal sealed class DriftingClock(Simulation simulation) : TimeProvider
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         var process = Process ?? throw new InvalidOperationException("cannot create a timer, because the node's process is not running");
-        var timer = new ProcessTimer(() => callback(state), process, period);
+        var timer = new ProcessTimer(() => callback(state), process);
         timer.Change(dueTime, period);
         return timer;
     }

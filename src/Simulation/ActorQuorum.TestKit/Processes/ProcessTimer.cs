@@ -4,9 +4,9 @@ namespace ActorQuorum.TestKit.Processes;
 /// A timer of a <see cref="DriftingClock"/>. It fires in virtual time as a step of its simulated process, so it is delayed by a pause and
 /// cancelled by a crash. Each change increments a version, which invalidates the callbacks that are already scheduled.
 /// </summary>
-internal sealed class ProcessTimer(Action callback, SimulatedProcess process, TimeSpan firstPeriod) : ITimer
+internal sealed class ProcessTimer(Action callback, SimulatedProcess process) : ITimer
 {
-    private TimeSpan _period = firstPeriod;
+    private TimeSpan _period;
     private int _version;
     private bool _isDisposed;
 

@@ -24,6 +24,6 @@ internal sealed class SimulatedDiskThread(SimulatedProcess process, Func<DiskLat
     private TimeSpan NextLatency()
     {
         var (min, max) = latency();
-        return min + TimeSpan.FromTicks(process.RandomBelow((max - min).Ticks));
+        return process.Random.Between(min, max);
     }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.Loader;
 using ActorQuorum.Actors.Shared;
+using ActorQuorum.Core;
 using ActorQuorum.Platform.Threads;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -103,8 +104,12 @@ internal sealed class SimulatedProcess
     /// <summary>The end of the last pause.</summary>
     public TimeSpan PausedUntil => Host is { } host && host._pausedUntil > _pausedUntil ? host._pausedUntil : _pausedUntil;
 
+    public bool IsPaused => _simulation.Now < PausedUntil;
+
     /// <summary>Why the process stopped itself, or null.</summary>
     public Exception? Failure => Lifetime.Failure;
+
+    public SplitMix64 Random => _simulation.Random;
 
     public static string ExecutorName =>
         $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
@@ -119,7 +124,7 @@ internal sealed class SimulatedProcess
             LimitTurn = waiting =>
             {
                 Trace(TraceKind.Turn, waiting);
-                return 1 + (int)RandomBelow(Math.Min(turnLimit, 2 * waiting));
+                return 1 + (int)Random.Below(Math.Min(turnLimit, 2 * waiting));
             },
         };
 
@@ -145,8 +150,6 @@ internal sealed class SimulatedProcess
     /// <summary>Suspends one actor. The other actors keep running.</summary>
     public void Stall(ActorPath actor, TimeSpan duration) => _stall = (actor, _simulation.Now + duration);
 
-    public long RandomBelow(long bound) => _simulation.Random.Below(bound);
-
     /// <summary>Runs an action in this process. Exceptions are passed to the caller.</summary>
     public void Run(Action action)
     {
@@ -167,7 +170,7 @@ internal sealed class SimulatedProcess
         if (Accepts?.Invoke(mailbox) == false) return;
         var maxDelay = _maxTurnDelay?.Invoke() ?? TimeSpan.Zero;
         if (maxDelay == TimeSpan.Zero) _simulation.Schedule(this, mailbox);
-        else _simulation.After(_simulation.Random.Below(maxDelay), () => RunMailbox(mailbox));
+        else _simulation.After(Random.Below(maxDelay), () => RunMailbox(mailbox));
     }
 
     /// <summary>Runs a mailbox, unless the process has ended or is paused.</summary>

@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Programs;
 
@@ -12,7 +13,8 @@ namespace ActorQuorum.TestKit.Programs;
 /// Each put must be applied at most once, at the revision that its response reports, and a put that failed with a definite error must never
 /// be applied. With <paramref name="isHarsh"/>, puts are also retried, cancelled, and mixed with reads.
 /// </summary>
-internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed, bool isHarsh) : IWorkload
+internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed, bool isHarsh)
+    : SimulatedAgent(cluster.Simulation), IWorkload
 {
     private const string Guarantee = "BatchedPutsHappenOnce";
 
@@ -27,11 +29,9 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
 
     /// <summary>The attempts of each put.</summary>
     private readonly List<List<SimulatedRequest>> _puts = [];
-    private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(random.Below(s_maxPause), () =>
+    public void Start() => After(random.Below(s_maxPause), () =>
     {
-        if (_isStopped) return;
         var node = random.Pick(cluster.Nodes);
 
         for (var remaining = 2 + random.Below(MaxPuts - 1); remaining > 0 && node.IsRunning; remaining--) Put(node);
@@ -41,7 +41,7 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
 
     public void Finish(double withinSeconds)
     {
-        _isStopped = true;
+        IsStopped = true;
         cluster.RunUntil(() => _puts.SelectMany(put => put).All(call => call.IsEnded), "every put of a burst has ended", withinSeconds);
         var revisions = committed.All.Where(change => change.Key.StartsWith(Prefix, StringComparison.Ordinal))
             .ToLookup(change => change.Value, change => change.Revision);
@@ -79,7 +79,7 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         // check, because it receives the response of the first attempt.
         void Send(SimulatedNode to)
         {
-            if (!_isStopped && to.IsRunning) attempts.Add(cluster.Send(to, RequestKind.Command, Consistency.Serializable, command));
+            if (!IsStopped && to.IsRunning) attempts.Add(cluster.Send(to, RequestKind.Command, Consistency.Serializable, command));
         }
     }
 

@@ -4,6 +4,7 @@ using ActorQuorum.Core;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Programs;
 
@@ -12,7 +13,7 @@ namespace ActorQuorum.TestKit.Programs;
 /// regardless of earlier responses, and some attempts misuse the key for a different value. As long as the cluster must remember the key,
 /// all successful attempts must have the same value and the same revision.
 /// </summary>
-internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix64 random) : IWorkload
+internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix64 random) : SimulatedAgent(cluster.Simulation), IWorkload
 {
     private const string Guarantee = "KeyedWritesHappenOnce";
 
@@ -28,11 +29,9 @@ internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix6
 
     private int _writes;
     private int _pending;
-    private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(random.Below(s_maxPause), () =>
+    public void Start() => After(random.Below(s_maxPause), () =>
     {
-        if (_isStopped) return;
         var write = new Write($"write {++_writes}", cluster.Now);
         for (var attempt = 0; attempt < Attempts; attempt++)
         {
@@ -45,14 +44,14 @@ internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix6
 
     public void Finish(double withinSeconds)
     {
-        _isStopped = true;
+        IsStopped = true;
         cluster.RunUntil(() => _pending == 0, "every write with a key has ended", withinSeconds);
     }
 
     private void Send(Write write)
     {
         var node = random.Pick(cluster.Nodes);
-        if (_isStopped || !node.IsRunning) return;
+        if (IsStopped || !node.IsRunning) return;
         var value = random.OneIn(Attempts) ? "other" : "usual";
         var command = WriteEnvelope.AddKey(StringCommands.Put(StoreKey, value).Span, Encoding.UTF8.GetBytes(write.Key));
         var knownUntil = write.BeganAt + (node.Limits.IdempotencyKeyTime * GuaranteedLifetimeFraction);

@@ -51,7 +51,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         programs.Cluster.RunUntil(() => _acknowledged > before, "the journal stores an event", withinSeconds);
         _isStopping = true;
         programs.Cluster.RunUntil(() => _projections.All(HasAll), "the projections have all events", withinSeconds);
-        foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
+        foreach (var program in _started) program.Process.Crash();
 
         bool HasAll(Projection projection) =>
             _ledger.Kept.All(kept => (projection.Tag is not null && !kept.HasTag) || projection.Seen.Contains((kept.Id, kept.SequenceNr)));

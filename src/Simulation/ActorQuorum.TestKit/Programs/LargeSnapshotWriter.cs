@@ -1,6 +1,7 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Configuration;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Programs;
 
@@ -9,7 +10,7 @@ namespace ActorQuorum.TestKit.Programs;
 /// stores one huge key, and keeps overwriting a few small keys that sort before it. The first piece then refers to values on disk, which
 /// the node may relocate during the pause when it reclaims space. No watcher observes these keys.
 /// </summary>
-internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
+internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : SimulatedAgent(cluster.Simulation), IWorkload
 {
     private const int MaxLongPuts = 3;
     private const int ShortKeys = 8;
@@ -21,7 +22,6 @@ internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
     private SimulatedRequest? _longPut;
     private int _longPuts;
     private int _shortPuts;
-    private bool _isStopped;
 
     /// <summary>Raises the limits that would make a transfer of such a snapshot take minutes.</summary>
     public static NodeOptions Configure(NodeOptions node) => node with
@@ -30,14 +30,13 @@ internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
         Limits = node.Limits with { CatchUpRateBytes = RateBytes },
     };
 
-    public void Start() => cluster.Simulation.After(s_pause, () =>
+    public void Start() => After(s_pause, () =>
     {
-        if (_isStopped) return;
         if (cluster.Leader is { } leader) Put(leader);
         Start();
     });
 
-    public void Finish(double withinSeconds) => _isStopped = true;
+    public void Finish(double withinSeconds) => IsStopped = true;
 
     private void Put(SimulatedNode leader)
     {

@@ -6,6 +6,7 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Programs;
 
@@ -14,7 +15,8 @@ namespace ActorQuorum.TestKit.Programs;
 /// <see cref="NondeterministicHandler"/>, while plain compare-and-sets compete for the same key. The counter must rise in steps of one, and
 /// each acknowledged command must appear exactly once in the key's history, with the value and revision of its response.
 /// </summary>
-internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed) : IWorkload
+internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed)
+    : SimulatedAgent(cluster.Simulation), IWorkload
 {
     private const string Guarantee = "CommandHasOneOutcome";
     private const int MaxCommands = 5;
@@ -26,11 +28,9 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     private readonly List<SimulatedRequest> _commands = [];
 
     private string? _lastSeen;
-    private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(random.Below(s_maxPause), () =>
+    public void Start() => After(random.Below(s_maxPause), () =>
     {
-        if (_isStopped) return;
         var node = random.Pick(cluster.Nodes);
         if (node.IsRunning) SendBurst(node);
         Start();
@@ -38,7 +38,7 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
 
     public void Finish(double withinSeconds)
     {
-        _isStopped = true;
+        IsStopped = true;
         cluster.RunUntil(() => _commands.TrueForAll(command => command.IsEnded), "every processor command has ended", withinSeconds);
         var history = committed.All.Where(change => change.Key == NondeterministicHandler.Key).ToList();
         foreach (var (position, change) in history.Index())

@@ -2,6 +2,7 @@ using ActorQuorum.Requests;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Replication;
 using ActorQuorum.TestKit.Disk;
+using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.TestKit.Readers;
@@ -10,7 +11,7 @@ namespace ActorQuorum.TestKit.Readers;
 /// A simulator workload that reads backups from random nodes slowly and in pieces, so that new snapshots and compactions happen in the
 /// meantime. Each backup must contain the state that replaying the log up to its index produces.
 /// </summary>
-internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads) : IWorkload
+internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads) : SimulatedAgent(cluster.Simulation), IWorkload
 {
     private const string Guarantee = "BackupsAreComplete";
     private const string FileName = "backups/backup.snap";
@@ -20,11 +21,9 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(3);
 
     private int _activeBackups;
-    private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(slowReads.Random.Below(s_maxPause), () =>
+    public void Start() => After(slowReads.Random.Below(s_maxPause), () =>
     {
-        if (_isStopped) return;
         var node = slowReads.Random.Pick(cluster.Nodes);
         if (node.IsRunning) node.Actors!.Export(new(export => Begin(node, export), static (_, _) => { }));
         Start();
@@ -32,7 +31,7 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
 
     public void Finish(double withinSeconds)
     {
-        _isStopped = true;
+        IsStopped = true;
         cluster.RunUntil(() => _activeBackups == 0, "every backup has ended", withinSeconds);
     }
 
@@ -49,7 +48,7 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
         _activeBackups++;
         Wait();
 
-        void Wait() => slowReads.ContinueLater(node, ReadPiece, () => _activeBackups--, _isStopped ? 1 : DelayDoublings);
+        void Wait() => slowReads.ContinueLater(node, ReadPiece, () => _activeBackups--, IsStopped ? 1 : DelayDoublings);
 
         void ReadPiece()
         {

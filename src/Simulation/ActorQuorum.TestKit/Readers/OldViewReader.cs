@@ -6,6 +6,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Programs;
 using Google.Protobuf;
 
@@ -16,7 +17,8 @@ namespace ActorQuorum.TestKit.Readers;
 /// and reads it after a delay: either as a range at a past revision, or key by key as etcd's <c>HashKV</c> does. The result must be
 /// correct, unless the read reports that the data has been compacted.
 /// </summary>
-internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowReads, CommittedChanges committed) : IWorkload
+internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowReads, CommittedChanges committed)
+    : SimulatedAgent(cluster.Simulation), IWorkload
 {
     private const string Guarantee = "OldViewsStayTrue";
     private const int MaxRevisionsBack = 30;
@@ -26,11 +28,8 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     /// <summary>The key range of the simulated clients. Other keys are excluded, because faults corrupt some of them in memory.</summary>
     private static readonly KeyInterval s_keys = new("k"u8.ToArray(), "l"u8.ToArray());
 
-    private bool _isStopped;
-
-    public void Start() => cluster.Simulation.After(slowReads.Random.Below(s_maxPause), () =>
+    public void Start() => After(slowReads.Random.Below(s_maxPause), () =>
     {
-        if (_isStopped) return;
         var node = slowReads.Random.Pick(cluster.Nodes);
         if (node.IsRunning)
         {
@@ -42,7 +41,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
         Start();
     });
 
-    public void Finish(double withinSeconds) => _isStopped = true;
+    public void Finish(double withinSeconds) => IsStopped = true;
 
     /// <summary>
     /// Hashes the versions of one key between the view's compaction revision (<c>Watermark</c>) and its current revision.
@@ -61,7 +60,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     {
         try
         {
-            if (!_isStopped) read();
+            if (!IsStopped) read();
         }
         catch (ValueUnavailableException failure)
         {

@@ -111,7 +111,7 @@ internal sealed class FaultInjector(SimulatedCluster cluster, SearchOptions opti
     private bool BeginLateWrite(SimulatedProgram program, SplitMix64 random)
     {
         if (program.Current.Calls is not { Leases.Ttl: { } ttl, NextWrite: { } write } || _faultedTargets.Contains(program)) return false;
-        var late = new DelayedWrite(cluster, program.Name, write);
+        var late = new DelayedWrite(cluster, program.Name, write.ToArray());
         var duration = ChooseTimeUntilSuccessorHasWorked(ttl, random);
         return Begin(program, $"is killed, and the network delays its {late}", duration, () =>
         {

@@ -12,8 +12,6 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
 {
     private const int MaxDelayDoublings = 13;
 
-    private static readonly TimeSpan s_minDelay = TimeSpan.FromMilliseconds(1);
-
     private readonly List<PlannedFault> _pending = [];
 
     /// <summary>
@@ -118,7 +116,9 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
     private void Trigger(PlannedFault fault, SimulatedProgram program, CallSite site)
     {
         _pending.Remove(fault);
-        if (fault.Moment == CallMoment.Later) cluster.Simulation.After(ChooseDelay(new(~fault.Seed)), Begin);
+
+        // Each order of magnitude of the delay is equally likely, because nothing says how long the program's other work takes.
+        if (fault.Moment == CallMoment.Later) cluster.Simulation.After(new SplitMix64(~fault.Seed).PickDelay(MaxDelayDoublings), Begin);
         else if (fault.Effect.AffectsNodes()) cluster.Simulation.After(TimeSpan.Zero, Begin); // A node cannot stop in a program's step.
         else Begin();
 
@@ -126,10 +126,6 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         {
             if (!TryBegin(fault, program, site)) _pending.Add(fault);
         }
-
-        // Each order of magnitude is equally likely, because nothing says how long the program's other work takes.
-        static TimeSpan ChooseDelay(SplitMix64 random) =>
-            random.Below(s_minDelay * random.PickPowerOfTwo(MaxDelayDoublings));
     }
 
     private bool TryBegin(PlannedFault fault, SimulatedProgram program, CallSite? site)

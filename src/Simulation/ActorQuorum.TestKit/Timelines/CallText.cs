@@ -26,7 +26,8 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
 
     public static CallText Parse(ReadOnlyMemory<byte> command)
     {
-        Command.TryDecode(command, out var kind, out var request);
+        WriteEnvelope.Open(command, out var inner);
+        Command.TryDecode(inner, out var kind, out var request);
         RequestOp operation = kind switch
         {
             CommandKind.Put => new() { RequestPut = PutRequest.Parser.ParseFrom(request.Span) },

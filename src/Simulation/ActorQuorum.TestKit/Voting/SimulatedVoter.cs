@@ -88,8 +88,7 @@ internal sealed class SimulatedVoter(
         var options = new VotingOptions { Self = self, Seed = simulation.Random.Next() };
         if (configure is not null) options = configure(options);
         WaitsInMinority = options.OnMinority == OnMinority.Wait;
-        var drift = _clock.DriftPerMillion;
-        _clock = new(simulation) { DriftPerMillion = drift };
+        _clock = new(simulation) { DriftPerMillion = ClockDriftPerMillion };
         _startedAt = _clock.GetTimestamp();
         var process = _process = new(simulation, Number, _clock, () => MaxTurnDelay);
         _epochs = EpochFile.Open(Disk, DataDirectory, ClusterId);

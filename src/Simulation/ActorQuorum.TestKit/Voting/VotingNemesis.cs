@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Voting;
 /// Injects random faults into a simulated broadcast election, reproducibly from a seed, like Jepsen's nemesis. Each seed disables some
 /// faults and weights the rest differently (swarm testing).
 /// </summary>
-internal sealed class VotingNemesis
+internal sealed class VotingNemesis : SimulatedAgent
 {
     private const int WeightDoublings = 3;
     private const int MaxDriftPerMillion = 150_000;
@@ -27,10 +27,10 @@ internal sealed class VotingNemesis
     private readonly ImmutableArray<VotingFaultKind> _weighted;
     private readonly SortedSet<int> _pendingRestarts = [];
     private int _duplicateNames;
-    private bool _isStopped;
 
     public VotingNemesis(
         VotingCluster cluster, ulong seed, IReadOnlyCollection<VotingFaultKind> faults, Func<VotingOptions, VotingOptions> configure)
+        : base(cluster.Simulation)
     {
         _cluster = cluster;
         _random = new(seed ^ 0x0DD5_EED5);
@@ -49,7 +49,7 @@ internal sealed class VotingNemesis
     /// <summary>Ends all faults except clock drift. Call <see cref="StartMissing"/> to restart the stopped nodes.</summary>
     public void Stop()
     {
-        _isStopped = true;
+        IsStopped = true;
         _pendingRestarts.Clear();
         _cluster.Network.Heal();
         foreach (var voter in _cluster.Voters)
@@ -119,13 +119,16 @@ internal sealed class VotingNemesis
     {
         if (!voter.IsRunning) return;
         voter.Crash(_random.PickCrashMode());
-        _pendingRestarts.Add(voter.Number);
-        After(duration, () => RestartIfPending(voter, port));
+        RestartAfter(duration, voter, port);
     }
 
-    private void RestartIfPending(SimulatedVoter voter, int port)
+    private void RestartAfter(TimeSpan delay, SimulatedVoter voter, int port)
     {
-        if (_pendingRestarts.Remove(voter.Number)) Start(voter, port);
+        _pendingRestarts.Add(voter.Number);
+        After(delay, () =>
+        {
+            if (_pendingRestarts.Remove(voter.Number)) Start(voter, port);
+        });
     }
 
     private void Start(SimulatedVoter voter, int port)
@@ -182,18 +185,12 @@ internal sealed class VotingNemesis
         {
             if (voter.IsRunning || _pendingRestarts.Contains(voter.Number) || _cluster.Running.Any(other => other.Name == voter.Name))
                 continue;
-            _pendingRestarts.Add(voter.Number);
             var port = _random.OneIn(2) ? voter.Port : 8000 + (int)_random.Below(1000);
-            After(_random.Between(s_baseInterval, s_maxFaultDuration), () => RestartIfPending(voter, port));
+            RestartAfter(_random.Between(s_baseInterval, s_maxFaultDuration), voter, port);
         }
 
         After(s_baseInterval, RestartStopped);
     }
 
     private void TraceFault(string text) => _cluster.Simulation.Trace.Add(TraceKind.Fault, text);
-
-    private void After(TimeSpan delay, Action action) => _cluster.Simulation.After(delay, () =>
-    {
-        if (!_isStopped) action();
-    });
 }

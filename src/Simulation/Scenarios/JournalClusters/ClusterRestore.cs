@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Requests;
 using ActorQuorum.TestKit.Programs;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
 using static ActorQuorum.TestKit.Programs.EventLedger;
@@ -25,20 +24,11 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
 
     private string Name => clusters.Names[_cluster];
 
-    public void SaveBackup()
+    public void SaveBackup() => clusters.All[_cluster].Leader?.ReadBackupAfter(TimeSpan.Zero, export =>
     {
-        if (clusters.All[_cluster].Leader is not { Actors: { } actors } node) return;
-        actors.Export(new(export => clusters.All[0].Simulation.After(TimeSpan.Zero, () => Read(export)), static (_, _) => { }));
-
-        void Read(SnapshotExport export)
-        {
-            if (node.Actors != actors || !node.IsRunning) return;
-            using var open = export;
-            if (export.Aborted.IsCancellationRequested) return;
-            _backup = new byte[export.SizeBytes];
-            export.Read(0, _backup);
-        }
-    }
+        _backup = new byte[export.SizeBytes];
+        export.Read(0, _backup);
+    });
 
     public void Begin()
     {

@@ -63,7 +63,7 @@ internal sealed class ClusterSet
     public void StopPrograms()
     {
         _stopCount++;
-        foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
+        foreach (var program in _started) program.Process.Crash();
     }
 
     private async Task RepeatAsync(ProgramProcess program, Func<JournalProgram, Func<Task>> begin)

@@ -151,7 +151,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
                 await context.TryAsync("accepting a copy", () => growth.AcceptAsync(JournalMap.FirstClusterName, endpoints, default));
         }
 
-        var program = new PluginProcess(context.Keys, keys => Network.Route(keys, first, isForCopy: true));
+        var program = context.Connect(first[JournalMap.FirstClusterName], isForCopy: true);
         foreach (var expectation in expectations)
         {
             await context.TryAsync("an actor of a copy", async () =>

@@ -54,8 +54,8 @@ internal sealed class OperatorRunContext
     public int Running { get; private set; }
 
     /// <summary>Creates plugins that are configured with the first cluster only, and discover the others.</summary>
-    public PluginProcess Connect() =>
-        new(Keys, keys => Network.Route(keys, new() { [JournalMap.FirstClusterName] = JournalMap.FirstClusterName }));
+    public PluginProcess Connect(string firstAddress = JournalMap.FirstClusterName, bool isForCopy = false) =>
+        new(Keys, keys => Network.Route(keys, new() { [JournalMap.FirstClusterName] = firstAddress }, isForCopy: isForCopy));
 
     public void Trace(FormattableString step) => Clock.TraceFault(step);
 

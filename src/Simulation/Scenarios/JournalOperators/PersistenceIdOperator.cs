@@ -1,4 +1,3 @@
-using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit;
@@ -85,8 +84,7 @@ internal sealed class PersistenceIdOperator(OperatorRunContext context)
         var items = await export.ReadAllAsync(default).ToListAsync();
         var address = $"import-{Scheduler.NewId()}";
         context.Network.Clusters[address] = context.Network.Create();
-        var target = new PluginProcess(
-            context.Keys, keys => context.Network.Route(keys, new() { [JournalMap.FirstClusterName] = address }));
+        var target = context.Connect(address);
         await new JournalImport(target.Journal, target.Snapshots, () => items).RunAsync(default);
         foreach (var expectation in expectations.Where(expected => !export.Problems.ContainsKey(expected.Id)))
             context.Ledger.Check(expectation, (await SimulatedActor.RecoverAsync(target, expectation.Id)).State, "an import");

@@ -118,6 +118,6 @@ internal sealed class ClientRouter(SimulatedCluster cluster, ClientRouterKind ki
         cluster.Simulation.After(s_healthPeriod, CheckHealth);
     }
 
-    private bool IsReady(SimulatedNode node) =>
-        node.IsRunning && node.Process!.PausedUntil <= cluster.Now && node.Actors!.View is { Core.Leader.IsNone: false, DrainReason: null };
+    private static bool IsReady(SimulatedNode node) =>
+        node.IsRunning && !node.Process!.IsPaused && node.Actors!.View is { Core.Leader.IsNone: false, DrainReason: null };
 }

@@ -136,8 +136,7 @@ internal sealed class SimulatedCall
 
         // A ping reply counts as traffic if the network works in both directions and the server is not paused. Behind a proxy it never
         // counts, because the proxy closes idle streams regardless of pings.
-        var serverAnswersPings = _router.Kind != ClientRouterKind.Proxy && !isCut && !_link.IsInboundCut
-            && server.Process.PausedUntil <= Now;
+        var serverAnswersPings = _router.Kind != ClientRouterKind.Proxy && !isCut && !_link.IsInboundCut && !server.Process.IsPaused;
         if (serverAnswersPings) _lastReceivedAt = Now;
 
         // A partition resets the connection only if the link is configured that way. Without a partition, a stopped server resets it.

@@ -7,9 +7,9 @@ namespace ActorQuorum.TestKit.Cluster.Invariants;
 
 /// <summary>
 /// The base class of the safety properties that must hold at every step of a simulated cluster. <see cref="InvariantSet"/> calls the hooks
-/// as the nodes run, and a subclass overrides those that it needs and calls <see cref="Require"/> to fail the run.
+/// as the nodes run, and a subclass overrides those that it needs and calls <c>Require</c> to fail the run.
 /// </summary>
-internal abstract class ClusterInvariant
+internal abstract class ClusterInvariant : NamedInvariant
 {
     /// <summary>
     /// Called after the Raft state of a running node has changed. <paramref name="before"/> is the previous state, or all zero after a
@@ -56,10 +56,5 @@ internal abstract class ClusterInvariant
 
     public virtual void Wiped(SimulatedNode node)
     {
-    }
-
-    protected void Require(bool condition, FormattableString failureMessage)
-    {
-        if (!condition) throw new GuaranteeViolationException(GetType().Name, FormattableString.Invariant(failureMessage));
     }
 }

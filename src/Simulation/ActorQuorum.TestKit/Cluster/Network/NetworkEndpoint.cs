@@ -26,7 +26,7 @@ internal sealed class NetworkEndpoint(
 
     public long Number => number;
 
-    public PeerOptions Identity => identity;
+    public MemberId Id => identity.Self;
 
     public Func<MemberId, bool> IsPeer => isPeer;
 
@@ -77,7 +77,7 @@ internal sealed class NetworkEndpoint(
     public bool Admits(NetworkEndpoint caller)
     {
         if (_admitted.TryGetValue(caller, out var known)) return known;
-        var isAdmitted = PeerMessageValidator.ValidateIdentity(identity, caller.HeaderTo(identity.Self)) is null;
+        var isAdmitted = PeerMessageValidator.ValidateIdentity(identity, caller.HeaderTo(Id)) is null;
         if (isAdmitted && caller.Cluster != Cluster)
             throw new GuaranteeViolationException(
                 nameof(ClustersStaySeparate), $"{Name} accepts {caller.Name}, although they belong to different clusters");

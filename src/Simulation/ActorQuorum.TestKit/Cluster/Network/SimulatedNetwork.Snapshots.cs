@@ -1,6 +1,5 @@
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Network;
 
@@ -31,36 +30,20 @@ internal sealed partial class SimulatedNetwork
     /// <summary>
     /// Sends a message of a snapshot transfer. A chunk has a transmission time, which delays all later messages on the link.
     /// </summary>
-    private bool SendSnapshot(NetworkEndpoint source, NetworkEndpoint target, SnapshotMessage message)
+    private bool SendSnapshot(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
     {
-        var link = (From: source.Identity.Self, To: target.Identity.Self);
-        var connection = _cutConnections.GetValueOrDefault(link);
         if (Links.Chance(SnapshotCutPerThousand))
         {
-            _cutConnections[link] = connection + 1;
+            var link = (source.Id, target.Id);
+            _cutConnections[link] = _cutConnections.GetValueOrDefault(link) + 1;
             coverage.SnapshotsCut++;
-            Recorder?.Sent(link.From, link.To, message, delay: null);
+            Recorder?.Sent(source.Id, target.Id, message, delay: null);
             return true;
         }
 
         if (TryLose(source, target, message)) return true;
         var outgoing = message is SnapshotChunk chunk ? MaybeCorrupt(chunk) : message;
-        var transmission = TimeSpan.FromMilliseconds(
-            message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
-        var extra = Rules.GetDelay(source.Name, target.Name, message);
-        var delay = Links.RandomDelay(link.From, link.To, extra, transmission + GetSlowTransmission(link, message));
-        var sent = Recorder?.Sent(link.From, link.To, outgoing, delay);
-        var header = source.HeaderTo(link.To);
-        target.Process.After(delay, () =>
-        {
-            var isLost = _cutConnections.GetValueOrDefault(link) != connection || IsCut(link.From, link.To) || !target.IsPeer(link.From)
-                || !target.AcceptsRelease(header);
-            Recorder?.Arrived(sent, isLost);
-            Subscriptions.OnMessage(source.Name, target.Name, outgoing, isLost);
-            if (isLost) return;
-            target.Process.Trace(TraceKind.Delivery, source.Number);
-            target.Deliver(link.From, outgoing);
-        });
+        DeliverInOrder(source, target, outgoing, Rules.GetDelay(source.Name, target.Name, message));
         return true;
     }
 

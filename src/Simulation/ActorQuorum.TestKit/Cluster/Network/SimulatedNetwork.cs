@@ -46,7 +46,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     public RunRecorder? Recorder { get; set; }
 
-    public void Connect(NetworkEndpoint endpoint) => _endpoints[endpoint.Identity.Self] = endpoint;
+    public void Connect(NetworkEndpoint endpoint) => _endpoints[endpoint.Id] = endpoint;
 
     /// <summary>
     /// Returns the highest feature level (protocol version) that <paramref name="member"/> supports, as last reported to
@@ -97,7 +97,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     /// <summary>Returns the announcement of the node with this name, or null if it is down or cut off from the caller.</summary>
     public MembershipAnnouncement? Probe(MemberId from, string name) =>
-        _endpoints.Values.FirstOrDefault(node => node.Name == name && AreLinked(from, node.Identity.Self))?.Announcement;
+        _endpoints.Values.FirstOrDefault(node => node.Name == name && AreLinked(from, node.Id))?.Announcement;
 
     /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
     public void Heal()
@@ -114,21 +114,21 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         if (!_endpoints.TryGetValue(to, out var target) || !_endpoints.TryGetValue(from, out var source)) return false;
         if (!target.Admits(source) || !target.IsPeer(from)) return false;
         if (EncodesMessages) message = RoundTrip(source.HeaderTo(to), message).Message;
-        if (message is SnapshotOffer or SnapshotChunk) return SendSnapshot(source, target, (SnapshotMessage)message);
+        if (message is SnapshotOffer or SnapshotChunk) return SendSnapshot(source, target, message);
         if (TryLose(source, target, message)) return true;
         var delay = Rules.GetDelay(source.Name, target.Name, message);
         if (message is Forward or RequestBatch
             && (Rules.Duplicates(source.Name, target.Name, message) || Links.Chance(DuplicatedPerThousand)))
             foreach (var forward in message is RequestBatch batch ? batch.Forwards : [(Forward)message])
-                DuplicateLater((from, to), forward);
+                DuplicateLater(from, to, forward);
 
         // Only Raft messages are reordered or duplicated here. A test's rule duplicates a message in order, whereas a random duplicate
         // arrives late.
         var isRaftMessage = message is Consensus;
-        if (isRaftMessage && Links.Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
-        else DeliverInOrder((from, to), message, target, delay);
-        if (isRaftMessage && Rules.Duplicates(source.Name, target.Name, message)) DeliverInOrder((from, to), message, target, delay);
-        if (isRaftMessage && Links.Chance(DuplicatedPerThousand)) DeliverLate((from, to), message, target);
+        if (isRaftMessage && Links.Chance(ReorderedPerThousand)) DeliverLate(source, target, message);
+        else DeliverInOrder(source, target, message, delay);
+        if (isRaftMessage && Rules.Duplicates(source.Name, target.Name, message)) DeliverInOrder(source, target, message, delay);
+        if (isRaftMessage && Links.Chance(DuplicatedPerThousand)) DeliverLate(source, target, message);
         return true;
     }
 
@@ -145,10 +145,9 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// </summary>
     private bool TryLose(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
     {
-        var from = source.Identity.Self;
-        var to = target.Identity.Self;
-        if (!IsCut(from, to) && !Rules.Drops(source.Name, target.Name, message) && !Links.Chance(Links.LostPerThousand)) return false;
-        Recorder?.Sent(from, to, message, delay: null);
+        if (!IsCut(source.Id, target.Id) && !Rules.Drops(source.Name, target.Name, message) && !Links.Chance(Links.LostPerThousand))
+            return false;
+        Recorder?.Sent(source.Id, target.Id, message, delay: null);
         Subscriptions.OnMessage(source.Name, target.Name, message, isLost: true);
         return true;
     }
@@ -162,43 +161,47 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// have told its client that the write had no effect, and committing the duplicate would then look like a bug. A real node knows that
     /// it abandoned an attempt, and reports an unknown outcome instead.
     /// </remarks>
-    private void DuplicateLater((MemberId From, MemberId To) link, Forward forward) =>
+    private void DuplicateLater(MemberId from, MemberId to, Forward forward) =>
         simulation.After(MaxDuplicateDelay / simulation.Random.PickPowerOfTwo(10), () =>
         {
-            if (_endpoints.TryGetValue(link.From, out var sender) && _endpoints.TryGetValue(link.To, out var receiver)
-                && receiver.Admits(sender) && IsCommitted(forward.Payload))
-                Deliver(link, forward with { RequestId = 0 }, receiver, Links.MinLatency);
+            if (_endpoints.TryGetValue(from, out var source) && _endpoints.TryGetValue(to, out var target)
+                && target.Admits(source) && IsCommitted(forward.Payload))
+                Deliver(source, target, forward with { RequestId = 0 }, Links.MinLatency);
         });
 
-    private void DeliverInOrder((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay) =>
-        Deliver(link, message, receiver, Links.RandomDelay(link.From, link.To, delay, GetSlowTransmission(link, message)));
+    private void DeliverInOrder(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message, TimeSpan delay) =>
+        Deliver(source, target, message, Links.RandomDelay(source.Id, target.Id, delay, GetTransmission(source, target.Id, message)));
 
-    /// <summary>Returns the time to transmit a message on a link of <see cref="SlowMember"/>, and zero on other links.</summary>
-    private TimeSpan GetSlowTransmission((MemberId From, MemberId To) link, PeerMessage message)
+    /// <summary>Returns the time to transmit a message. Only snapshot chunks and the links of <see cref="SlowMember"/> take any.</summary>
+    private TimeSpan GetTransmission(NetworkEndpoint source, MemberId to, PeerMessage message)
     {
-        if (SlowMember is not { } slow || (slow.Member != link.From && slow.Member != link.To)) return TimeSpan.Zero;
-        var header = MessageEncoding.EncodeHeader(_endpoints[link.From].HeaderTo(link.To));
-        return TimeSpan.FromSeconds((double)MessageEncoding.Encode(header, message).Length / slow.BytesPerSecond);
+        var time = message is SnapshotChunk chunk ? TimeSpan.FromMilliseconds(chunk.Bytes.Length / BytesPerMillisecond) : TimeSpan.Zero;
+        if (SlowMember is not { } slow || (slow.Member != source.Id && slow.Member != to)) return time;
+        var header = MessageEncoding.EncodeHeader(source.HeaderTo(to));
+        return time + TimeSpan.FromSeconds((double)MessageEncoding.Encode(header, message).Length / slow.BytesPerSecond);
     }
 
-    private void DeliverLate((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver) =>
-        Deliver(link, message, receiver, simulation.Random.Between(Links.MinLatency, MaxReorderDelay));
+    private void DeliverLate(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message) =>
+        Deliver(source, target, message, simulation.Random.Between(Links.MinLatency, MaxReorderDelay));
 
-    private void Deliver((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay)
+    private void Deliver(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message, TimeSpan delay)
     {
-        var sent = Recorder?.Sent(link.From, link.To, message, delay);
-        var from = _endpoints[link.From].Name;
-        var header = _endpoints[link.From].HeaderTo(link.To);
+        var link = (source.Id, target.Id);
+        var sent = Recorder?.Sent(source.Id, target.Id, message, delay);
+        var header = source.HeaderTo(target.Id);
         var sentAt = simulation.Now;
-        receiver.Process.After(delay, () =>
+        var isTransfer = message is SnapshotOffer or SnapshotChunk;
+        var connection = _cutConnections.GetValueOrDefault(link);
+        target.Process.After(delay, () =>
         {
-            var isLost = IsCut(link.From, link.To) || !receiver.IsPeer(link.From) || !receiver.AcceptsRelease(header);
+            var isLost = (isTransfer && _cutConnections.GetValueOrDefault(link) != connection) || IsCut(source.Id, target.Id)
+                || !target.IsPeer(source.Id) || !target.AcceptsRelease(header);
             Recorder?.Arrived(sent, isLost);
-            Subscriptions.OnMessage(from, receiver.Name, message, isLost);
+            Subscriptions.OnMessage(source.Name, target.Name, message, isLost);
             if (isLost) return;
-            receiver.Process.Trace(TraceKind.Delivery, _endpoints.TryGetValue(link.From, out var sender) ? sender.Number : 0);
-            Delivered?.Invoke(link, sentAt);
-            receiver.Deliver(link.From, message);
+            target.Process.Trace(TraceKind.Delivery, isTransfer ? source.Number : _endpoints.GetValueOrDefault(source.Id)?.Number ?? 0);
+            if (!isTransfer) Delivered?.Invoke(link, sentAt);
+            target.Deliver(source.Id, message);
         });
     }
 

@@ -40,8 +40,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     /// </summary>
     public Task<CommandResult> Track(ReadOnlyMemory<byte> command, CallKind kind, Func<Task<CommandResult>> send)
     {
-        WriteEnvelope.Open(command, out var inner);
-        var call = CallText.Parse(inner);
+        var call = CallText.Parse(command);
         var key = call.WrittenKey ?? call.Key;
         if (call.Kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys || IsLockKey(key))
             return send();
@@ -166,7 +165,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     /// </summary>
     private Task<T> SendWhenAwake<T>(Func<Task<T>> send)
     {
-        return process.Process.IsStopped || process.Process.PausedUntil > Simulation.Now ? SendAfterPauseAsync() : send();
+        return process.Process.IsStopped || process.Process.IsPaused ? SendAfterPauseAsync() : send();
 
         async Task<T> SendAfterPauseAsync()
         {

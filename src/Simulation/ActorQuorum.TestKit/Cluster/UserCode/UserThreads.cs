@@ -203,7 +203,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     private bool TryBlock(Task task)
     {
         var process = owner.Process;
-        if (!RunNestedSimulation(() => process.IsStopped || (task.IsCompleted && process.PausedUntil <= Simulation.Now), s_maxBlock))
+        if (!RunNestedSimulation(() => process.IsStopped || (task.IsCompleted && !process.IsPaused), s_maxBlock))
             owner.Fail(new TimeoutException($"it has waited for the cluster for 10 virtual minutes {UserSite.Here()}"));
         return !process.IsStopped;
     }

@@ -1,27 +1,22 @@
 using ActorQuorum.Actors.Shared;
-using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.TestKit.Cluster;
 using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>
-/// The simulator's <see cref="FaultKind.StraySnapshot"/> fault: makes the leader send a snapshot to a follower that does not need one. Raft
-/// §7 allows this at any time, but in production it happens only in the rare case that a follower catches up by other means during the
-/// transfer.
-/// </summary>
-internal sealed class StraySnapshotFault(
-    SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions)
+// The simulator's fault that makes the leader send a snapshot to a follower that does not need one. Raft §7 allows this at any time, but in
+// production it happens only in the rare case that a follower catches up by other means during the transfer.
+internal sealed partial class FaultActions
 {
     private const int UncommittedWrites = 200;
-    private static readonly TimeSpan s_electionTime = TimeSpan.FromMilliseconds(800);
+    private static readonly TimeSpan ElectionTime = TimeSpan.FromMilliseconds(800);
 
-    public void Begin(SimulatedNode node, TimeSpan duration)
+    private void SendStraySnapshot(SimulatedNode node, TimeSpan duration)
     {
         if (!node.IsRunning) return;
         if (node.Role == Role.Leader) Depose(node, duration);
-        else Send(node, isFresh: random.OneIn(2));
+        else TellLeaderToSendSnapshot(node, isFresh: random.OneIn(2));
     }
 
     /// <summary>
@@ -31,15 +26,15 @@ internal sealed class StraySnapshotFault(
     /// </summary>
     private void Depose(SimulatedNode leader, TimeSpan duration)
     {
-        actions.BeginNetworkFault(() => cluster.Isolate(leader), s_electionTime);
-        actions.HangDisk(leader, s_electionTime + duration, isOnlyLog: true);
+        BeginNetworkFault(() => cluster.Isolate(leader), ElectionTime);
+        HangDisk(leader, ElectionTime + duration, isOnlyLog: true);
         for (var write = 0; write < UncommittedWrites; write++) cluster.Put(leader, "stray", "");
-        after(s_electionTime, () =>
+        after(ElectionTime, () =>
         {
             if (random.OneIn(2)) return;
-            actions.BeginNetworkFault(
+            BeginNetworkFault(
                 () => cluster.Drop(message => message.To == leader.Name && message.Kind == nameof(AppendEntries)), duration / 2);
-            Send(leader, isFresh: true);
+            TellLeaderToSendSnapshot(leader, isFresh: true);
         });
     }
 
@@ -47,7 +42,7 @@ internal sealed class StraySnapshotFault(
     /// Makes the leader send a snapshot: one that covers all it has applied if <paramref name="isFresh"/> is true, and otherwise whichever
     /// one it has.
     /// </summary>
-    private void Send(SimulatedNode to, bool isFresh)
+    private void TellLeaderToSendSnapshot(SimulatedNode to, bool isFresh)
     {
         if (cluster.Leader is not { AppliedIndex: > 0 } leader) return;
         if (!leader.Core.Followers.Any(follower => follower.Id == to.Id && !follower.IsSnapshotting)) return;
