@@ -49,7 +49,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     private static byte[] Hash(KeyValueView view, byte[] key)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        new KeyHasher(hash, view.Watermark, view.Revision)
+        new KeyHasher(hash.AppendData, view.Watermark, view.Revision)
             .AddAll(view.Keys.Versions(key).TakeWhile(version => version.HasKey(key)));
         return hash.GetHashAndReset();
     }
