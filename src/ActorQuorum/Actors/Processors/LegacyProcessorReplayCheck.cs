@@ -76,7 +76,7 @@ internal sealed class LegacyProcessorReplayCheck(
     {
         try
         {
-            using var reads = DiskReads.Forbid(true);
+            using var reads = DiskReads.Forbid();
             foreach (var compare in txn.Body.Compares)
             {
                 if (compare.ExpectedRevision > 0) CheckRevision(compare, index);
@@ -123,7 +123,7 @@ internal sealed class LegacyProcessorReplayCheck(
     }
 
     private long? FindModRevision(ReadOnlySpan<byte> key, long revision) =>
-        store.Index.TryFind(key, Math.Clamp(revision, 1, _lastRevision), out var found) ? found.Newest.ModRevision : null;
+        store.Index.FindLive(key, Math.Clamp(revision, 1, _lastRevision))?.ModRevision;
 }
 
 /// <summary>Stops a node whose log replay would lose conditional writes, because a handler has changed.</summary>

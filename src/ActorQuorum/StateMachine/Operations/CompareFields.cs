@@ -55,13 +55,10 @@ internal struct CompareFields : IWireFields
 
     private readonly ReadOnlySpan<byte> Value => OperandMatchesTarget ? _value.Span : default;
 
-    public static Rejection? Read(ReadOnlyMemory<byte> compare, out CompareFields fields)
-    {
-        fields = default;
-        return !WireFields.TryRead(compare, ref fields) ? Rejection.MalformedMessage
-            : fields._key.IsEmpty ? Rejection.NoKey
-            : null;
-    }
+    public static Rejection? Read(ReadOnlyMemory<byte> compare, out CompareFields fields) =>
+        !WireFields.TryRead(compare, out fields) ? Rejection.MalformedMessage
+        : fields._key.IsEmpty ? Rejection.NoKey
+        : null;
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
@@ -105,14 +102,14 @@ internal struct CompareFields : IWireFields
     {
         if (Interval.IsSingle)
         {
-            return index.TryFind(_key.Span, out var found) ? Holds(found.Newest) : HoldsWithoutKey;
+            return index.FindLive(_key.Span) is { } found ? Holds(found) : HoldsWithoutKey;
         }
 
         var hasKeys = false;
-        foreach (var slot in index.Scan(Interval))
+        foreach (var version in index.Scan(Interval))
         {
             hasKeys = true;
-            if (!Holds(slot.Newest))
+            if (!Holds(version))
             {
                 return false;
             }

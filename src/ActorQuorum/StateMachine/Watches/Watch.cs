@@ -63,7 +63,7 @@ internal sealed class Watch : IDisposable
     public ByteString? WaiterPrefix
     {
         get;
-        init => field = value is { IsEmpty: false } && IsQueueOf(LockWaiter.GetName(value)) ? value : null;
+        init => field = value is { IsEmpty: false } && Options.Keys == LockQueueScanner.GetKeys(LockWaiter.GetName(value)) ? value : null;
     }
 
     /// <summary>The next revision to read. All changes before it were read.</summary>
@@ -231,11 +231,5 @@ internal sealed class Watch : IDisposable
             changes.Clear();
             return WatchState.Behind;
         }
-    }
-
-    private bool IsQueueOf(ByteString lockName)
-    {
-        var queue = LockQueueScanner.GetKeys(lockName);
-        return Options.Keys.Start.Span.SequenceEqual(queue.Start.Span) && Options.Keys.RangeEnd.Span.SequenceEqual(queue.RangeEnd.Span);
     }
 }

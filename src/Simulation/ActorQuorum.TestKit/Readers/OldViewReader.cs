@@ -3,10 +3,10 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Programs;
 using Google.Protobuf;
 
@@ -17,7 +17,8 @@ namespace ActorQuorum.TestKit.Readers;
 /// and reads it after a delay: either as a range at a past revision, or key by key as etcd's <c>HashKV</c> does. The result must be
 /// correct, unless the read reports that the data has been compacted.
 /// </summary>
-internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowReads, CommittedChanges committed) : IWorkload
+internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowReads, CommittedChanges committed)
+    : SimulatedAgent(cluster.Simulation), IWorkload
 {
     private const string Guarantee = "OldViewsStayTrue";
     private const int MaxRevisionsBack = 30;
@@ -27,11 +28,8 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     /// <summary>The key range of the simulated clients. Other keys are excluded, because faults corrupt some of them in memory.</summary>
     private static readonly KeyInterval s_keys = new("k"u8.ToArray(), "l"u8.ToArray());
 
-    private bool _isStopped;
-
-    public void Start() => cluster.Simulation.After(slowReads.Random.Below(s_maxPause), () =>
+    public void Start() => After(slowReads.Random.Below(s_maxPause), () =>
     {
-        if (_isStopped) return;
         var node = slowReads.Random.Pick(cluster.Nodes);
         if (node.IsRunning)
         {
@@ -43,16 +41,16 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
         Start();
     });
 
-    public void Finish(double withinSeconds) => _isStopped = true;
+    public void Finish(double withinSeconds) => IsStopped = true;
 
     /// <summary>
     /// Hashes the versions of one key between the view's compaction revision (<c>Watermark</c>) and its current revision.
     /// </summary>
-    private static byte[] Hash(KeyValueView view, IndexSlot keyEntry)
+    private static byte[] Hash(KeyValueView view, byte[] key)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         new KeyHasher(hash.AppendData, view.Watermark, view.Revision)
-            .AddAll(view.Keys.Versions(keyEntry.Key).TakeWhile(version => version.HasKey(keyEntry.Key)));
+            .AddAll(view.Keys.Versions(key).TakeWhile(version => version.HasKey(key)));
         return hash.GetHashAndReset();
     }
 
@@ -62,7 +60,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     {
         try
         {
-            if (!_isStopped) read();
+            if (!IsStopped) read();
         }
         catch (ValueUnavailableException failure)
         {
@@ -97,8 +95,8 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
 
     private void BeginHash(SimulatedNode node, KeyValueView view)
     {
-        var expected = new Queue<(IndexSlot Slot, byte[] Hash)>();
-        foreach (var keyEntry in view.Keys.Scan(s_keys)) expected.Enqueue((keyEntry, Hash(view, keyEntry)));
+        var expected = new Queue<(byte[] Key, byte[] Hash)>();
+        foreach (var version in view.Keys.Scan(s_keys)) expected.Enqueue((version.Key, Hash(view, version.Key)));
         ReadLater(node, HashNext);
 
         void HashNext()
@@ -106,7 +104,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
             if (!expected.TryDequeue(out var next)) return;
 
             // A different hash is allowed after a compaction, because a real node then discards its hash and starts again.
-            if (!Hash(view, next.Slot).AsSpan().SequenceEqual(next.Hash) && !view.WasCompactedSince)
+            if (!Hash(view, next.Key).AsSpan().SequenceEqual(next.Hash) && !view.WasCompactedSince)
                 throw new GuaranteeViolationException(Guarantee, $"the hash of a view of {node.Name} has changed without a compaction");
             if (!view.WasCompactedSince) slowReads.Coverage.OldHashes++;
             ReadLater(node, HashNext);

@@ -21,7 +21,6 @@ internal sealed class SimulatedVoter(
     private const ulong ClusterId = 0xC0457A47;
     private const string DataDirectory = "data";
     private const long UnixTimeAtStartMs = 1_700_000_000_000;
-    private const int TurnMessages = 1024;
     private DriftingClock _clock = new(simulation);
     private SimulatedProcess? _process;
     private EpochFile? _epochs;
@@ -89,8 +88,7 @@ internal sealed class SimulatedVoter(
         var options = new VotingOptions { Self = self, Seed = simulation.Random.Next() };
         if (configure is not null) options = configure(options);
         WaitsInMinority = options.OnMinority == OnMinority.Wait;
-        var drift = _clock.DriftPerMillion;
-        _clock = new(simulation) { DriftPerMillion = drift };
+        _clock = new(simulation) { DriftPerMillion = ClockDriftPerMillion };
         _startedAt = _clock.GetTimestamp();
         var process = _process = new(simulation, Number, _clock, () => MaxTurnDelay);
         _epochs = EpochFile.Open(Disk, DataDirectory, ClusterId);
@@ -98,7 +96,7 @@ internal sealed class SimulatedVoter(
         var discovery = new PeerDiscovery(endpoint, ClusterId, self, NullLogger.Instance, new(_clock, TimeSpan.FromSeconds(1)));
         var actors = Actors = endpoint.Actors = VotingActors.Start(CreateActorHost(process), new()
         {
-            Options = options, Epochs = _epochs, Peers = endpoint.Peers, Discovery = discovery, TurnMessages = TurnMessages,
+            Options = options, Epochs = _epochs, Peers = endpoint.Peers, Discovery = discovery,
             Logger = NullLogger.Instance, Stopped = stop => OnStopped(process, stop),
         });
         network.Join(endpoint);
@@ -140,7 +138,7 @@ internal sealed class SimulatedVoter(
     /// </summary>
     private ActorHost CreateActorHost(SimulatedProcess process)
     {
-        var actorHost = process.CreateActorHost(TurnMessages, _ => DiskLatency);
+        var actorHost = process.CreateActorHost(VotingActors.TurnMessages, _ => DiskLatency);
         var limitTurn = actorHost.LimitTurn!;
         actorHost.LimitTurn = waiting =>
         {
