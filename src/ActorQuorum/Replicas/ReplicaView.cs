@@ -117,6 +117,8 @@ internal sealed class ReplicaView(
 
     public int SpareVoters => service.SpareVoters;
 
+    public bool HasDivergedState => service.HasDivergedState;
+
     public double IndexBacklog => service.IndexBacklog;
 
     public bool IsStopping => lifecycle.IsStopping;

@@ -86,7 +86,10 @@ public sealed class ProcessorTransaction
         ChargeWrittenBytes(key.Length + (long)value.Length);
         TrackWrite(key);
         Guard((key, value, revision: Revision + 1), static (index, put) =>
-            index.Put(put.key.Span, put.value.IsEmpty ? default : put.value.ToArray(), put.revision));
+        {
+            index.Put(put.key.Span, put.value.IsEmpty ? default : put.value.ToArray(), put.revision);
+            return true;
+        });
     }
 
     /// <summary>Deletes a key.</summary>

@@ -16,13 +16,16 @@ internal sealed class ReplicaHealthTable
 
     private readonly ConcurrentDictionary<DnsEndPoint, ReplicaHealth> _addresses = [];
 
+    /// <summary>Replaces the clock in tests.</summary>
+    public TimeProvider? Time { get; init; }
+
     /// <summary>
     /// Returns the replicas that get no requests for now: those to which a connection has failed, and those that have timed out. A slow
     /// route times out on every replica, so timeouts set aside at most half of the replicas.
     /// </summary>
     public static HashSet<ReplicaHealth> FindSetAside(IReadOnlyCollection<ReplicaHealth> replicas)
     {
-        var timedOut = replicas.Where(replica => replica.HasTimedOut).OrderBy(replica => replica.TimeSinceTimeout);
+        var timedOut = replicas.Where(replica => replica.HasTimedOut).OrderByDescending(replica => replica.TimedOutAt);
         return [.. replicas.Where(replica => replica.IsUnreachable), .. timedOut.Take(replicas.Count / 2)];
     }
 
@@ -31,14 +34,16 @@ internal sealed class ReplicaHealthTable
         var endpoint = new DnsEndPoint(url.IdnHost, url.Port);
         if (_addresses.TryGetValue(endpoint, out var known)) return known;
         if (_addresses.Count >= MaxAddresses) _addresses.Clear();
-        return _addresses.GetOrAdd(endpoint, new ReplicaHealth(endpoint));
+        return _addresses.GetOrAdd(endpoint, new ReplicaHealth(endpoint, Time));
     }
 }
 
 /// <summary>The observed health of one replica (a host and a port). This class is thread-safe.</summary>
 /// <remarks>Any response is a sign of health. Its status is left to the application and its resilience handler.</remarks>
-internal sealed class ReplicaHealth(DnsEndPoint endpoint)
+internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
 {
+    private const long Never = long.MinValue;
+
     /// <summary>Allows for one TCP retransmission of a lost handshake, which occurs after a second.</summary>
     private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(2);
 
@@ -49,9 +54,9 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
 
     private readonly Lock _gate = new();
     private long _responseCount;
-    private MonotonicTimestamp _respondedAt;
-    private MonotonicTimestamp _connectionFailedAt;
-    private MonotonicTimestamp _timedOutAt;
+    private long _respondedAt = Never;
+    private long _connectionFailedAt = Never;
+    private long _timedOutAt = Never;
 
     /// <summary>
     /// Whether a connection was opened through <see cref="ConnectAsync"/>, which shows that no proxy or custom handler is in between.
@@ -61,15 +66,17 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
 
     public long ResponseCount => Volatile.Read(ref _responseCount);
 
-    public bool IsUnreachable => _connectionFailedAt.IsWithin(s_setAsideTime);
+    public bool IsUnreachable => IsWithin(s_setAsideTime, Volatile.Read(ref _connectionFailedAt));
 
     /// <summary>Whether a caller has recently given up a request, and the replica has not responded since that request was sent.</summary>
-    public bool HasTimedOut => _timedOutAt.IsWithin(s_setAsideTime);
+    public bool HasTimedOut => IsWithin(s_setAsideTime, TimedOutAt);
 
-    public TimeSpan TimeSinceTimeout => _timedOutAt.Elapsed;
+    public long TimedOutAt => Volatile.Read(ref _timedOutAt);
 
     /// <summary>Whether the replica has responded so recently that its host need not be probed.</summary>
-    public bool WasJustSeen => _respondedAt.IsWithin(s_justSeenWindow);
+    public bool WasJustSeen => IsWithin(s_justSeenWindow, Volatile.Read(ref _respondedAt));
+
+    private TimeProvider Time => time ?? Scheduler.Time;
 
     public static async ValueTask<Stream> OpenAsync(DnsEndPoint target, CancellationToken cancellationToken)
     {
@@ -91,17 +98,17 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     public void OnResponse()
     {
         Interlocked.Increment(ref _responseCount);
-        _respondedAt.SetToNow();
-        _connectionFailedAt = default;
-        _timedOutAt = default;
+        Volatile.Write(ref _respondedAt, Time.GetTimestamp());
+        Volatile.Write(ref _connectionFailedAt, Never);
+        Volatile.Write(ref _timedOutAt, Never);
     }
 
-    public void OnConnectionFailed() => _connectionFailedAt.SetToNow();
+    public void OnConnectionFailed() => Volatile.Write(ref _connectionFailedAt, Time.GetTimestamp());
 
     /// <summary>Records the cancellation of a request that was sent when the replica had returned this many responses.</summary>
     public void OnTimedOut(long responseCount)
     {
-        if (responseCount == ResponseCount) _timedOutAt.SetToNow();
+        if (responseCount == ResponseCount) Volatile.Write(ref _timedOutAt, Time.GetTimestamp());
     }
 
     /// <summary>Opens a TCP connection to the replica.</summary>
@@ -131,6 +138,8 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
         if (!_isDirect) return Task.FromResult(false);
         lock (_gate) return _probe = _probe is { IsCompleted: false } ? _probe : ProbeAsync();
     }
+
+    private bool IsWithin(TimeSpan period, long timestamp) => timestamp != Never && Time.GetElapsedTime(timestamp) < period;
 
     /// <summary>
     /// A refused connection does not count as down, because a server that is shutting down refuses new connections but still finishes its

@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
+using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
