@@ -104,11 +104,12 @@ internal sealed class LiveStorage(ulong clusterId, ulong incarnation, DurableSta
         var losses = FileLossMarker.Read(files, options.DataDirectory);
         foreach (var loss in losses) loss.ThrowIfBootstrapping(files, options.DataDirectory, identity);
         var directory = DataDirectory.Open(files, options.DataDirectory, identity.ClusterId, self.Id, self.Name, newIncarnation);
+        LiveStorage? storage = null;
         try
         {
             new StopMarker(files, directory.Root, directory.Incarnation).ThrowIfFound();
             progress?.IsReading = true;
-            var storage = Open(files, directory, options.Log, store, progress: progress);
+            storage = Open(files, directory, options.Log, store, progress: progress);
             progress?.IsReading = false;
             ThrowIfProcessorMissing(storage, directory, self.Name, store);
             storage.ProcessLossMarkers(files, directory, losses);
@@ -120,6 +121,8 @@ internal sealed class LiveStorage(ulong clusterId, ulong incarnation, DurableSta
         }
         catch
         {
+            storage?.Log.Dispose();
+            storage?.Values!.Dispose();
             directory.Dispose();
             throw;
         }
@@ -192,8 +195,6 @@ internal sealed class LiveStorage(ulong clusterId, ulong incarnation, DurableSta
     private static void ThrowIfProcessorMissing(LiveStorage storage, DataDirectory directory, string name, KeyValueStore store)
     {
         if (MissingProcessors.Describe(storage.ReadNotableEntries(), store) is not { } missing) return;
-        storage.Log.Dispose();
-        storage.Values!.Dispose();
         throw new DataDirectoryException(
             $"The log in {directory.LogDirectory} needs processors that this build of {name} does not have: {missing}. "
             + $"Without them, the state of {name} would differ from the other members. Start it with the same build as the others. "
@@ -206,17 +207,8 @@ internal sealed class LiveStorage(ulong clusterId, ulong incarnation, DurableSta
     /// </summary>
     private void ProcessLossMarkers(IFileSystem files, DataDirectory directory, List<FileLossMarker> losses)
     {
-        try
-        {
-            foreach (var loss in losses) loss.ThrowIfOutdatedCopy(directory.Root, Incarnation, Durable);
-            foreach (var loss in losses) files.Delete(loss.Path);
-        }
-        catch
-        {
-            Log.Dispose();
-            Values!.Dispose();
-            throw;
-        }
+        foreach (var loss in losses) loss.ThrowIfOutdatedCopy(directory.Root, Incarnation, Durable);
+        foreach (var loss in losses) files.Delete(loss.Path);
 
         var next = RecoveredIndex == 0 ? "It starts without data." : $"It starts with the entries up to {RecoveredIndex}.";
         Notes = [.. Notes, .. losses.Select(loss => $"stopped before this start. {loss.Text} {next}")];
