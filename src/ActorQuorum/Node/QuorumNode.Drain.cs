@@ -41,6 +41,6 @@ public sealed partial class QuorumNode
         }
 
         await new DrainWait(this, DrainTimeout, _services.Time, cancellationToken)
-            .UntilAsync(() => _admission.IsIdle && Actors.Pending.Count == 0).ConfigureAwait(false);
+            .UntilAsync(() => _admission.IsIdle && _renewalAdmission.IsIdle && Actors.Pending.Count == 0).ConfigureAwait(false);
     }
 }
