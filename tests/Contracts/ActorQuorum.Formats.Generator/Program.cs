@@ -6,7 +6,7 @@ const string Usage = """
     usage: dotnet run --project tests/Contracts/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
       The scenarios are single, cluster, restore, lease, retry, batch, import, value, index, layer, transfer, journal, journal-clusters,
-      journal-restore, projection, repair, give-up and vote. By default, all these run.
+      journal-restore, projection, repair, logout, give-up and vote. By default, all these run.
       The scenario processor needs a build of samples/ReplicatedCounter as PROGRAM.
 
     usage: dotnet run --project tests/Contracts/ActorQuorum.Formats.Generator -- release CHECKOUT COMMIT
@@ -42,6 +42,7 @@ Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
     ["journal-restore"] = JournalClusterScenario.RunRestoreAsync,
     ["projection"] = ProjectionScenario.RunAsync,
     ["repair"] = RepairScenario.RunAsync,
+    ["logout"] = LogoutScenario.RunAsync,
     ["give-up"] = GiveUpScenario.RunAsync,
     ["vote"] = VoteScenario.RunAsync,
     [ProcessorScenario.Name] = ProcessorScenario.RunAsync,

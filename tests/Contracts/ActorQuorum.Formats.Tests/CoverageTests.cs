@@ -9,6 +9,7 @@ using ActorQuorum.Durability.Wal;
 using ActorQuorum.Formats.Tests.Harness;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Platform.LocalFiles;
+using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.Voting.Epochs;
@@ -53,6 +54,7 @@ public sealed class CoverageTests
         .. Enum.GetValues<PositionKind>().Select(kind => $"position {kind}"),
         .. Enum.GetValues<EntryKind>().Select(kind => $"entry {kind}"),
         .. Enum.GetValues<CommandKind>().Except(s_queries).Select(kind => $"command {kind}"),
+        .. Enum.GetValues<AuthChange.Types.Kind>().Except([AuthChange.Types.Kind.Unknown]).Select(kind => $"auth change {kind}"),
         .. typeof(IJournalStep).Assembly.GetTypes().Where(type => type.IsClass && type.IsAssignableTo(typeof(IJournalStep)))
             .Select(type => $"journal step {type.Name}"),
         .. Enumerable.Range(0, 256).Where(IsCommandFormat).Select(format => $"command format {format}"),
@@ -101,8 +103,9 @@ public sealed class CoverageTests
             yield return $"command format {entry.Payload.Span[0]}";
             if (!WriteEnvelope.Open(entry.Payload, out var command).Key.IsEmpty) yield return "idempotency key";
             yield return $"command {(CommandKind)entry.Payload.Span[1]}";
-            if (Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.ChangeJournal)
-                yield return $"journal step {JournalChange.Read(request)?.Step.GetType().Name}";
+            if (!Command.TryDecode(command, out var kind, out var request)) continue;
+            if (kind == CommandKind.ChangeJournal) yield return $"journal step {JournalChange.Read(request)?.Step.GetType().Name}";
+            if (kind == CommandKind.Auth) yield return $"auth change {AuthChange.Parser.ParseFrom(request.Span).Kind}";
         }
     }
 

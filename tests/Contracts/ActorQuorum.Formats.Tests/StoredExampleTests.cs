@@ -45,6 +45,18 @@ public sealed class StoredExampleTests
     }
 
     [Fact]
+    public async Task The_logouts_of_the_snapshot_and_of_the_log_both_count()
+    {
+        using var example = new Example("0.14.0-logout/logouts");
+        await using var nodes = new ExampleNodes(example);
+        example.HideThatItIsACopy();
+        await nodes.StartAsync("n1");
+        await nodes.ShouldAnswerAsync(example.Answers);
+
+        ((long)nodes.GetNode("n1").View.State.View.Auth.Users["root"].Logouts).ShouldBe(2);
+    }
+
+    [Fact]
     public async Task A_copied_directory_opens_whole_and_skips_revisions()
     {
         using var example = new Example("0.12.0-projection/projection");
