@@ -191,7 +191,7 @@ internal static class CommandCases
     {
         await using var locks = new QuorumLocks(trial.Store);
         await trial.ForEachAsync(trial.CreateKeys(trial.Size), other => locks.AcquireAsync(other));
-        await trial.MeasureAsync(1, () => run(trial, $"{trial.Name}-free"));
+        await trial.MeasureEachAsync(trial.CreateNames(trial.IsWarmUp ? 1 : 8), free => run(trial, free), callers: 1);
     });
 
     /// <summary>Checks a command's output instead of its exit code, because <c>aq doctor</c> also fails for a slow or small disk.</summary>

@@ -89,7 +89,9 @@ internal static class JournalCases
             }
         })),
         Create("projection-catch-up", 1000, Via.DotNet, trial => CatchUpAsync(trial, _ => Task.CompletedTask, database: null)),
-        Create("projection-sql", 500, Via.DotNet, CatchUpIntoSqliteAsync),
+
+        // A projection reads several hundred events ahead before the measurement begins, so the usual size must be far above that.
+        Create("projection-sql", 4000, Via.DotNet, CatchUpIntoSqliteAsync),
 
         // The size is the number of running projections, whose tags no event has. The cost includes their polling, once a second.
         BesideProjections("beside-projections", (trial, _, items) => trial.MeasureEachAsync(
