@@ -57,6 +57,8 @@ internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
         return _reservedBytes == 0 || _reservedBytes + Math.Min(growthBytes - overshootBytes, 0) <= freeBytes ? null : s_wait;
     }
 
+    public bool StillDelays(Request request) => ReferenceEquals(request.Hold, s_wait) && ReferenceEquals(Admit(request), s_wait);
+
     public void Add(Request request)
     {
         if (request.GrowthBytes is not (> 0 and var growthBytes)) return;

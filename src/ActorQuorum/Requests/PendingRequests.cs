@@ -195,14 +195,9 @@ internal sealed class PendingRequests(
         return puts;
     }
 
-    /// <summary>Removes and returns the deferred requests, oldest first.</summary>
-    public ImmutableArray<Request> TakeWaiting()
-    {
-        if (_waiting.Count == 0) return [];
-        ImmutableArray<Request> waiting = [.. _waiting.Values];
-        _waiting.Clear();
-        return waiting;
-    }
+    /// <summary>Removes and returns the deferred requests one at a time, oldest first, except those that must keep waiting.</summary>
+    public IEnumerable<Request> TakeWaiting(Predicate<Request> keepsWaiting) =>
+        _waiting.Values.ToArray().Where(request => !keepsWaiting(request) && _waiting.Remove(request.Id));
 
     /// <summary>Keeps the leader's result until this node has applied the command. A large one is charged to the memory budget.</summary>
     public void KeepResult(Request request, CommandResult result)

@@ -191,8 +191,10 @@ internal sealed class RequestRouter(
     public void RouteWaiting()
     {
         // Without a leader, requests keep waiting, unless this node was removed from the cluster (detached) and must fail them.
-        if (_leader.IsNone && !replica.IsDetached) return;
-        foreach (var request in pending.TakeWaiting())
+        if (pending.WaitingCount == 0 || (_leader.IsNone && !replica.IsDetached)) return;
+
+        // Each applied batch frees memory for only a part of a burst, so the rest is not routed and deferred again.
+        foreach (var request in pending.TakeWaiting(request => _leader == replica.Self && _growth.StillDelays(request)))
             if (!TrySplitAndRoute(request))
                 Route(request);
     }

@@ -46,6 +46,24 @@ public sealed class RequestRouterTests
         }
     }
 
+    [Fact]
+    public void Commands_that_still_wait_for_memory_are_not_deferred_again()
+    {
+        var fixture = new RouterFixture(FeatureLevel.Initial, TestReplica.Options with { Log = new() { OvershootBytes = 1 } });
+        fixture.Node.StorageStatus.State = fixture.Node.View.State with { QuotaBytes = 0 };
+        fixture.Elect(fixture.Node.View.Self);
+        for (var i = 0; i < 1000; i++) fixture.Router.Accept(new Call(RequestKind.Command, StringCommands.Put($"{i}", "")).Request);
+        var first = fixture.Take<Propose>().ShouldHaveSingleItem();
+        fixture.End(new(first.RequestId, WaitOutcome.Applied, 1, new(0, null, 1, default)));
+        var waiting = fixture.Pending.WaitingCount;
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        fixture.Router.RouteWaiting();
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(20 * waiting);
+        (fixture.Take<Propose>().Count, fixture.Pending.WaitingCount).ShouldBe((1, waiting - 1));
+    }
+
     [Theory, AllCombinations]
     public void A_put_fails_after_its_own_maximum_wait_unless_it_may_have_reached_a_leader(bool wasSent, bool isLeaderLost)
     {
