@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Core;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
@@ -40,13 +41,15 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
     public async Task<RangeResponse?> AcquireAsync(Keyspace keys, string name, TimeSpan limit)
     {
         using var waitEnded = new CancellationTokenSource();
+        var startedAt = MonotonicTimestamp.Now;
         try
         {
             Lease = (await RetryWhileBusyAsync(() => _locks.GetSessionAsync().WaitAsync(_signals.Requested), limit)).Lease;
 
             // Not awaited, because the node that is asked for the holder may hang.
             _ = ReportHolderAsync(keys, name, waitEnded.Token);
-            var held = await WaitAsync(name, keys.ToStoredKey(name), limit);
+            var held = await WaitAsync(name, keys.ToStoredKey(name), GetRemainingWait)
+                ?? throw new CommandFailedException($"another client holds {subject}");
             await waitEnded.CancelAsync();
             held.Lost.Register(OnKeyLost);
             var (response, _) = await RetryWhileBusyAsync(
@@ -56,8 +59,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         }
         catch (OperationCanceledException)
         {
-            if (_signals.Requested.IsCancellationRequested) return null;
-            throw Lease.IsValid ? new CommandFailedException($"another client holds {subject}") : CreateLostException();
+            return _signals.Requested.IsCancellationRequested ? null : throw CreateLostException();
         }
         catch (QuorumException e)
         {
@@ -67,6 +69,8 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         {
             await waitEnded.CancelAsync();
         }
+
+        TimeSpan GetRemainingWait() => limit == Timeout.InfiniteTimeSpan ? limit : TimeSpan.Max(limit - startedAt.Elapsed, TimeSpan.Zero);
     }
 
     /// <summary>Waits until the process is asked to stop.</summary>
@@ -98,19 +102,19 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         }
     }
 
-    /// <summary>Waits for the lock, and retries after temporary failures for as long as the lease is valid.</summary>
-    private async Task<QuorumLock> WaitAsync(string name, ByteString storedName, TimeSpan limit)
+    /// <summary>Waits for the lock, and retries after temporary failures while time remains and the lease is valid.</summary>
+    /// <returns>Null if another client holds the lock. The end of the wait cancels no request, so a free lock is always acquired.</returns>
+    private async Task<QuorumLock?> WaitAsync(string name, ByteString storedName, Func<TimeSpan> getRemainingWait)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(_signals.Requested, Lease.Lost);
-        stop.CancelAfter(limit);
         var backoff = Backoff.Quick();
         while (true)
         {
             try
             {
-                return (await _locks.Acquirer.AcquireAsync(name, storedName, LockSharing.Exclusive, Timeout.InfiniteTimeSpan, stop.Token))!;
+                return await _locks.Acquirer.AcquireAsync(name, storedName, LockSharing.Exclusive, getRemainingWait(), stop.Token);
             }
-            catch (QuorumException e) when (e.IsTemporary)
+            catch (QuorumException e) when (e.IsTemporary && getRemainingWait() != TimeSpan.Zero)
             {
                 await backoff.PauseAsync(stop.Token);
             }

@@ -10,11 +10,13 @@ namespace ActorQuorum.Cli.Locks;
 /// Starts the child process of <c>aq lock</c> and forwards stop signals to it. A signal that arrives during the start is forwarded
 /// afterwards.
 /// </summary>
-internal sealed class SignalForwarder : IDisposable
+internal sealed partial class SignalForwarder : IDisposable
 {
     private const int HangUp = 1;
     private const int Interrupt = 2;
     private const int Quit = 3;
+    private const int BrokenPipe = 13;
+    private const nint DefaultAction = 0;
 
     // The exit code that shells use for "command not found".
     private const int CannotStart = 127;
@@ -44,6 +46,8 @@ internal sealed class SignalForwarder : IDisposable
     /// <exception cref="CommandFailedException">The process could not be started.</exception>
     public Process Start(ProcessStartInfo start)
     {
+        // .NET ignores SIGPIPE. A child would inherit that, so that a pipeline's writer could outlive its reader and keep the lock.
+        nint? ownAction = OperatingSystem.IsWindows() ? null : SetAction(BrokenPipe, DefaultAction);
         try
         {
             var process = Process.Start(start)!;
@@ -54,12 +58,19 @@ internal sealed class SignalForwarder : IDisposable
         {
             throw new CommandFailedException(CannotStart, $"cannot run {start.FileName}: {e.Message}", e);
         }
+        finally
+        {
+            if (ownAction is { } action) SetAction(BrokenPipe, action);
+        }
     }
 
     public void Dispose()
     {
         foreach (var registration in _registrations) registration.Dispose();
     }
+
+    [LibraryImport("libc", EntryPoint = "signal")]
+    private static partial nint SetAction(int signal, nint action);
 
     private PosixSignalRegistration Forward(PosixSignal signal, int? number) => PosixSignalRegistration.Create(signal, context =>
     {

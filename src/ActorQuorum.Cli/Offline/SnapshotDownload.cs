@@ -23,9 +23,18 @@ internal static class SnapshotDownload
     {
         if (!Console.IsOutputRedirected)
             throw CommandFailedException.Usage("a snapshot is binary, so redirect the output to a file or a program.");
+
+        // Only Linux tells where the two streams lead. Elsewhere, a backup without warnings is safe because its success prints nothing.
+        if (new FileInfo("/proc/self/fd/1").LinkTarget is { } target and not "/dev/null"
+            && target == new FileInfo("/proc/self/fd/2").LinkTarget)
+        {
+            throw CommandFailedException.Usage("messages would corrupt the snapshot, so redirect standard error to another file.");
+        }
+
         using var output = new SnapshotOutput();
         await sources.DownloadFromBestAsync(PrintFromAsync);
-        await Console.Error.WriteLineAsync($"Wrote {output.SizeBytes} bytes, and verified their hash.", CancellationToken.None);
+        if (!Console.IsErrorRedirected)
+            await Console.Error.WriteLineAsync($"Wrote {output.SizeBytes} bytes, and verified their hash.", CancellationToken.None);
 
         async Task<bool> PrintFromAsync(Endpoint endpoint, SnapshotRequest request)
         {

@@ -40,6 +40,22 @@ public sealed class LockTests(OneNode server) : IClassFixture<OneNode>
     }
 
     [Fact]
+    public async Task The_shortest_wait_acquires_a_free_lock()
+    {
+        var process = await CliProcess.RunAsync(Lock("unused", "--wait", "1ms", "--", "true"));
+
+        process.ExitCode.ShouldBe(0, process.ToString());
+    }
+
+    [Fact]
+    public async Task A_broken_pipe_ends_the_command()
+    {
+        var process = await CliProcess.RunAsync(Lock("pipe", "--", "sh", "-c", "kill -PIPE $$"));
+
+        process.ExitCode.ShouldBe(128 + 13, process.ToString());
+    }
+
+    [Fact]
     public async Task A_signal_reaches_the_command()
     {
         await using var process = Lock(

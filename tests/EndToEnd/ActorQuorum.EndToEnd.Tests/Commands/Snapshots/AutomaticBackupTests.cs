@@ -73,7 +73,10 @@ public sealed class AutomaticBackupTests : IDisposable
         await CliProcess.StartProgram("bash", "-c", $"{save} | cat > '{file}'").ShouldSucceedAsync();
         await CliProcess.StartProgram("bash", "-c", $"{{ {save}; echo tail; }} > '{file}.longer'").ShouldSucceedAsync();
         var cut = await CliProcess.RunAsync(CliProcess.StartProgram("bash", "-c", $"{save} | true"));
+        var mixed = await CliProcess.RunAsync(CliProcess.StartProgram("bash", "-c", $"{save} > '{file}.mixed' 2>&1"));
 
+        if (mixed.ExitCode == 0) await CliProcess.SucceedAsync("snapshot", "status", $"{file}.mixed");
+        if (OperatingSystem.IsLinux()) (await File.ReadAllTextAsync($"{file}.mixed")).ShouldContain("redirect standard error");
         (await CliProcess.SucceedAsync("snapshot", "status", file)).Output.ShouldContain("keys      1");
         (await File.ReadAllTextAsync($"{file}.longer")).ShouldEndWith("tail\n");
         (cut.ExitCode, cut.Errors.Contains("cannot write the snapshot")).ShouldBe((1, true), cut.ToString());
