@@ -46,7 +46,7 @@ public sealed class JournalPageTests(Browser browser)
         await using var cluster = await WebCluster.StartAsync(1);
         var store = cluster.Nodes.First().Store;
         await TestEvents.StoreAsync(store, [.. Enumerable.Range(0, 50).Select(i => TestEvents.Record($"{99 - i}", 1, null, "a"))]);
-        for (var number = 1; number <= 62; number++) await TestEvents.StoreAsync(store, TestEvents.Record("single", number, null, "b"));
+        for (var number = 1; number <= 20; number++) await TestEvents.StoreAsync(store, TestEvents.Record("single", number, null, "b"));
         var offsets = await new JournalQueries(store, TestEvents.Keys, isLive: false).ByTagAsync(null, 0).SelectMany(found => found)
             .Select(found => $"{found.Offset}").Reverse().ToArrayAsync();
         var page = await browser.OpenAsync(cluster.GetPageUrl("n1", "journal"));

@@ -3,7 +3,7 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// Limits how many requests the waiters of locks have in flight, and starts the others in order of arrival. A burst of waiters would
+/// Limits how many requests are in flight, and starts the others in order of arrival. A burst, for example of a lock's waiters, would
 /// otherwise use up the connection's streams and the node's pending requests, so that a holder could neither renew nor release its lock.
 /// Unlike <see cref="SemaphoreSlim"/>, this semaphore also works in the deterministic simulation.
 /// </summary>

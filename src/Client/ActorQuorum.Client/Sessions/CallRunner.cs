@@ -2,6 +2,7 @@ using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Streamed;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -16,7 +17,11 @@ namespace ActorQuorum.Client.Sessions;
 /// </summary>
 internal sealed class CallRunner(Session session)
 {
+    /// <summary>More requests would overflow the <see cref="CallStream"/> as unary calls, which slow down all others.</summary>
+    public const int MaxRequests = 1000;
+
     private readonly WriteNumbers _writeNumbers = new(session);
+    private readonly RequestLimiter _limiter = new(MaxRequests);
 
     /// <summary>
     /// Sends a request, with retries and failover, until an endpoint responds. After a cancellation, a write may still take effect.
@@ -32,8 +37,20 @@ internal sealed class CallRunner(Session session)
     /// Sends an encoded request. As a fast path, it first uses the multiplexed stream to a recently responsive node, and enters the retry
     /// loop only if that attempt does not succeed.
     /// </summary>
+    /// <exception cref="QuorumException">The request has waited too long behind <see cref="MaxRequests"/> others.</exception>
     public async Task<ByteString> CallAsync(RawCall call, CallRules rules, CancellationToken cancellationToken)
     {
+        // The wait needs no timer, because the requests ahead have earlier deadlines. A request with little time left is not sent, because
+        // it would probably end with an unknown outcome.
+        var entering = _limiter.EnterAsync(bypass: default, cancellationToken);
+        var hasToWait = !entering.IsCompleted;
+        using var permit = await entering.AnyContext();
+        if (hasToWait && rules.Deadline.Elapsed > rules.Deadline.Timeout / 2)
+        {
+            throw new QuorumException(
+                QuorumError.Overloaded, $"overloaded: this client has over {MaxRequests} requests in progress; send fewer at a time");
+        }
+
         var isWrite = rules.RetryMode == RetryMode.Deduplicated;
         var epoch = session.Home.Epoch;
 
@@ -43,7 +60,7 @@ internal sealed class CallRunner(Session session)
         using var number = isWrite && target is not null ? _writeNumbers.TryBegin() : null;
         var startedCall = isWrite && number is null
             ? null
-            : target?.SmallCalls.TryStream(call, number?.Bytes, rules.Deadline.Timeout, cancellationToken);
+            : target?.SmallCalls.TryStream(call, number?.Bytes, rules.Deadline.Remaining, cancellationToken);
         if (startedCall is not null)
         {
             using (startedCall.CancelWith(cancellationToken)) await startedCall.Task.AnyContext();

@@ -18,6 +18,10 @@ internal static class KeyCases
             await trial.SampleAsync(await trial.FillAsync(), key => trial.Store.PutAsync(key, key))),
         new("put", Keys, Via.Wire, async trial =>
             await trial.SampleAsync(await trial.FillAsync(), key => PutAsync(trial.KV, key))),
+
+        // The size is the number of concurrent callers.
+        new("put-callers", 500, Via.DotNet, trial =>
+            trial.SampleAsync(trial.CreateKeys(100), key => trial.Store.PutAsync(key, key), callers: trial.Size)),
         new("get", Keys, Via.DotNet, async trial =>
             await trial.SampleAsync(await trial.FillAsync(), key => trial.Store.GetAsync(key))),
         new("get", Keys, Via.Wire, async trial =>

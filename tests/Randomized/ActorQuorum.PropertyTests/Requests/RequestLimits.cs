@@ -127,9 +127,11 @@ internal static class RequestLimits
 
         void Fill(RequestKind kind, ReadOnlyMemory<byte> payload)
         {
-            for (var sent = 0; sent <= limit; sent++) fixture.Router.Accept(s_peer, new(++id, kind, payload, TimeSpan.FromMinutes(1)));
-            var rejection = Assert.Single(fixture.Take<ForwardReply>());
-            Check.Equal((id, QuorumError.Overloaded), (rejection.RequestId, rejection.Error));
+            for (var sent = 0; sent <= limit; sent++)
+            {
+                fixture.Router.Accept(s_peer, new(++id, kind, payload, TimeSpan.FromMinutes(1)));
+                Check.Equal(sent < limit ? null : QuorumError.Overloaded, fixture.Take<ForwardReply>().SingleOrDefault()?.Error);
+            }
         }
     }
 

@@ -37,8 +37,26 @@ public sealed class StreamedWriteTests
         write.Exception!.InnerException.ShouldBeOfType<CallFailedException>().MayHaveEffect.ShouldBeTrue();
     });
 
-    private static Task<ByteString> WriteAsync(SessionFixture client) => client.Session.Runner.CallAsync(
-        new RawCall(CommandKind.Put, EtcdMethods.Encoded("KV", "Put"), ByteString.CopyFromUtf8("put")),
-        CreateRules(RetryMode.Deduplicated),
-        cancellationToken: default);
+    [Fact]
+    public void Writes_beyond_the_limit_wait_in_order_for_half_of_their_time() => Run(async () =>
+    {
+        using var client = new SessionFixture(new(1), addresses: 1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
+        client.Cluster.Script = async _ =>
+        {
+            await PassAsync(3);
+            return client.Cluster.Answer;
+        };
+
+        var writes = Array.ConvertAll(new int[(2 * CallRunner.MaxRequests) + 1], _ => WriteAsync(client, CommandKind.Txn));
+
+        await Task.WhenAll(writes[..^1]);
+        (await Assert.ThrowsAsync<QuorumException>(() => writes[^1])).Error.ShouldBe(QuorumError.Overloaded);
+    });
+
+    private static Task<ByteString> WriteAsync(SessionFixture client, CommandKind kind = CommandKind.Put) =>
+        client.Session.Runner.CallAsync(
+            new RawCall(kind, EtcdMethods.Encoded("KV", $"{kind}"), ByteString.CopyFromUtf8("put")),
+            CreateRules(RetryMode.Deduplicated),
+            cancellationToken: default);
 }
