@@ -39,7 +39,7 @@ public sealed class JournalPageTests(Browser browser)
             Assertions.Expect(page.Locator("td:first-child")).ToHaveTextAsync(positions, new() { Timeout = 60_000 });
     }
 
-    /// <summary>The page's first read of 64 index keys ends inside the large write, whose key order is not its offset order.</summary>
+    /// <summary>The fourth page's read of 64 index keys ends inside the first write, whose key order is not its offset order.</summary>
     [SkippableFact]
     public async Task Paging_lists_every_event_although_a_read_of_the_index_ends_inside_a_revision()
     {
@@ -47,6 +47,7 @@ public sealed class JournalPageTests(Browser browser)
         var store = cluster.Nodes.First().Store;
         await TestEvents.StoreAsync(store, [.. Enumerable.Range(0, 50).Select(i => TestEvents.Record($"{99 - i}", 1, null, "a"))]);
         for (var number = 1; number <= 20; number++) await TestEvents.StoreAsync(store, TestEvents.Record("single", number, null, "b"));
+        await TestEvents.StoreAsync(store, [.. Enumerable.Range(100, 91).Select(id => TestEvents.Record($"{id}", 1, null, "c"))]);
         var offsets = await new JournalQueries(store, TestEvents.Keys, isLive: false).ByTagAsync(null, 0).SelectMany(found => found)
             .Select(found => $"{found.Offset}").Reverse().ToArrayAsync();
         var page = await browser.OpenAsync(cluster.GetPageUrl("n1", "journal"));

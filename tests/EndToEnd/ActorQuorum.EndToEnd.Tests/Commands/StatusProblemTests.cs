@@ -14,6 +14,9 @@ public sealed class StatusProblemTests
 
         var status = await CliProcess.RunAsync("status", "--endpoints", node.ClientAddress);
 
-        status.Output.ShouldEndWith("n1: the cluster has not accepted this node's data directory yet, so the node cannot vote");
+        // A problem replaces the first reason five seconds after the start, which a busy machine can need to run the command.
+        status.Output.ShouldMatch(
+            "n1: the cluster has not accepted this node's data directory yet, so the node cannot vote"
+            + @"|problem \(cannot-vote\): n1 has a new data directory, and cannot vote yet");
     }
 }
