@@ -2,7 +2,7 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>What a status response says about the server that sent it, which can be ActorQuorum or etcd.</summary>
+/// <summary>The facts in a status response about its server, which can be ActorQuorum or etcd.</summary>
 internal static class StatusFacts
 {
     extension(StatusResponse status)

@@ -24,7 +24,7 @@ internal static class SnapshotDownload
         if (!Console.IsOutputRedirected)
             throw CommandFailedException.Usage("a snapshot is binary, so redirect the output to a file or a program.");
 
-        // Only Linux tells where the two streams lead. Elsewhere, a backup without warnings is safe because its success prints nothing.
+        // Only Linux shows whether both streams go to one file. Elsewhere, a warning on standard error can still corrupt the snapshot.
         if (new FileInfo("/proc/self/fd/1").LinkTarget is { } target and not "/dev/null"
             && target == new FileInfo("/proc/self/fd/2").LinkTarget)
         {

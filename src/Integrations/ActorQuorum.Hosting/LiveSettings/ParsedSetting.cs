@@ -6,7 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace ActorQuorum.LiveSettings;
 
 /// <summary>
-/// What is stored under one name in <see cref="StoredSettings"/>: plain text, or a JSON object or array (a document). An edit with a typo
+/// The value stored under one name in <see cref="StoredSettings"/>: plain text, or a JSON object or array (a document). An edit with a typo
 /// keeps the last valid document instead of removing its values. An instance does not change after its construction.
 /// </summary>
 internal sealed class ParsedSetting

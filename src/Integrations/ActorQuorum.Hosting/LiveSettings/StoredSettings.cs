@@ -28,7 +28,7 @@ internal sealed record StoredSettings(JsonSettings Json, int PrefixBytes)
     private ImmutableSortedDictionary<string, ParsedSetting> _retained = s_none;
 
     /// <summary>
-    /// What remains of the limit on the total length of the expanded names, each of which repeats its whole path. It is negative while a
+    /// The remainder of the limit on the total length of the expanded names, each of which repeats its whole path. It is negative while a
     /// document is not expanded because of the limit.
     /// </summary>
     private int _lengthBudget = 16 << 20;

@@ -97,7 +97,7 @@ internal sealed class RegistrationPoller(ProjectionSettings projection, int clus
 
     /// <summary>
     /// Writes the position and status to the registration, which tells the cluster which deleted events to retain.
-    /// <paramref name="coordination"/> (the projection's offsets and claims) only shows whether there is anything to write. What is written
+    /// <paramref name="coordination"/> (the projection's offsets and claims) only shows whether there is anything to write. The report
     /// must have been read after <paramref name="registration"/>. Otherwise it could be a position from before an operator's rewind, and
     /// reporting that would free events that are needed again.
     /// </summary>
