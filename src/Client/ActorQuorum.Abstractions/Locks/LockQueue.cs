@@ -18,7 +18,8 @@ namespace ActorQuorum.Locks;
 /// </list>
 /// To avoid a thundering herd, a node defers a release for all but the next holder (<see cref="LockWaiter.WatchQueue"/>). A waiter far back
 /// in the queue also first watches only its own key and, for each slot, one key ahead of it. When any of them is deleted, it reads its
-/// position again, and is then usually near enough to the head for step 3. With many slots, it learns of those keys from the queue's watch.
+/// position again, and is then usually near enough to the head for step 3. It learns of those keys from the queue's watch if there are many
+/// slots, or if they belong to its own process and that watch is open anyway.
 /// </remarks>
 internal sealed class LockQueue(QuorumStore store) : IDisposable
 {
@@ -89,7 +90,8 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
             if (position.Admits(waiter.Sharing)) return position.Revision;
             try
             {
-                if (position is { IsComplete: false, Blockers.Count: <= QueuePosition.MaxWatchedSlots } || !watchesQueue)
+                var hasFewBlockers = position is { IsComplete: false, Blockers.Count: <= QueuePosition.MaxWatchedSlots };
+                if ((hasFewBlockers && !_watches.IsWatchingBlockers(waiter, position)) || !watchesQueue)
                 {
                     var blockers = position.Blockers.Take(waiter.Sharing.MaxHolders);
                     await WaitForAnyDeleteAsync([.. blockers, waiter.Key], position.Revision, cancellationToken).AnyContext();

@@ -33,6 +33,19 @@ internal sealed class LockQueueWatches(QuorumStore store) : IDisposable
         }
     }
 
+    /// <summary>
+    /// Whether an open watch reports the departures of a position's blockers at once. A node defers those of other leases.
+    /// </summary>
+    public bool IsWatchingBlockers(LockWaiter waiter, QueuePosition position)
+    {
+        var owner = waiter.Prefix;
+        lock (_gate)
+        {
+            return _watches.TryGetValue(owner, out var watch) && watch.Covers(position.Revision)
+                && position.Blockers.All(key => key.Span.StartsWith(owner.Span));
+        }
+    }
+
     public void Dispose()
     {
         lock (_gate)

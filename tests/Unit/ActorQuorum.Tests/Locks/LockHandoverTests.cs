@@ -74,15 +74,13 @@ public sealed class LockHandoverTests : SimulatedLockTests
     });
 
     [Fact]
-    public void More_callers_than_one_read_returns_get_the_lock_in_order() => Run(async () =>
+    public void More_callers_than_one_read_returns_share_one_watch_and_get_the_lock_in_order() => Run(async () =>
     {
         var rival = await AddRivalAsync();
         List<long> tokens = [];
-        var callers = Enumerable.Range(0, 2 * QueuePosition.MaxKeys).Select(async _ =>
-        {
-            await using var held = await Locks.AcquireAsync(Name);
-            tokens.Add(held.FencingToken);
-        }).ToList();
+        List<Task> callers = [TakeTurnAsync()];
+        await PassAsync(0.1);
+        callers.AddRange(Enumerable.Range(0, 2 * QueuePosition.MaxKeys).Select(_ => TakeTurnAsync()));
         await PassAsync(1);
         tokens.ShouldBeEmpty();
 
@@ -90,6 +88,13 @@ public sealed class LockHandoverTests : SimulatedLockTests
         await Task.WhenAll(callers);
 
         tokens.ShouldBeInOrder();
+        Gateway.StartedWatches.ShouldBe(1);
+
+        async Task TakeTurnAsync()
+        {
+            await using var held = await Locks.AcquireAsync(Name);
+            tokens.Add(held.FencingToken);
+        }
     });
 
     [Theory, AllCombinations]
