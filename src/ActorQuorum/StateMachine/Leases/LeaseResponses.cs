@@ -8,6 +8,10 @@ namespace ActorQuorum.StateMachine.Leases;
 /// <summary>Encodes and decodes etcd's lease responses, without the header.</summary>
 internal static class LeaseResponses
 {
+    private const int SampledKeys = 64;
+    private const double EstimateMargin = 1.125;
+    private const int MaxEstimateBytes = 8 << 20;
+
     /// <summary>
     /// Encodes a LeaseGrant, LeaseKeepAlive or LeaseTimeToLive response. For LeaseTimeToLive, <paramref name="ttlSeconds"/> is the
     /// remaining time and <paramref name="grantedTtlSeconds"/> is the original TTL.
@@ -43,15 +47,26 @@ internal static class LeaseResponses
     /// Encodes the <c>keys</c> field of a LeaseTimeToLive response. If the memory budget is exhausted, the result has only the required
     /// size.
     /// </summary>
-    public static EncodedResponse EncodeKeys(IEnumerable<byte[]> keys, MemoryBudget memory)
+    public static EncodedResponse EncodeKeys(KeyIndexRoot index, Lease lease, MemoryBudget memory)
     {
-        long size = 0;
-        foreach (var key in keys) size += WireWriter.LengthFieldSize(key.Length);
-        if (!KeyValueResponseEncoder.TryAllocate(size, memory, out var payload)) return new(size, default);
-        using var reservation = new KeyValueResponseEncoder.ResponseReservation(payload, memory);
-        var writer = new WireWriter(payload.Span);
-        foreach (var key in keys) writer.Bytes(5, key);
-        return new(size, payload);
+        ReadMeter.Expect(lease.KeyCount);
+        return TryEncodeKeys(index.ListPossibleLeaseKeys(lease), lease.KeyCount, memory)
+            ?? TryEncodeKeys(index.GetLeaseKeys(lease).Select(version => version.Key), lease.KeyCount, memory)!.Value;
+    }
+
+    /// <summary>Like <see cref="EncodeKeys"/>, but returns null if the list has more than <paramref name="count"/> keys.</summary>
+    /// <remarks>
+    /// Listing the keys takes most of the time, so the size is extrapolated from the first ones. A second pass is needed only if that
+    /// estimate is too small, or too large for the budget.
+    /// </remarks>
+    public static EncodedResponse? TryEncodeKeys(IEnumerable<byte[]> keys, int count, MemoryBudget memory)
+    {
+        var estimate = keys.Take(SampledKeys).Sum(key => WireWriter.LengthFieldSize(key.Length));
+        if (count > SampledKeys) estimate = (long)Math.Min(EstimateMargin * estimate * count / SampledKeys, MaxEstimateBytes);
+        var response = TryWriteKeys(keys, count, estimate, memory);
+        return response is { IsWritten: false, SizeBytes: var size } && size != estimate
+            ? TryWriteKeys(keys, count, size, memory)
+            : response;
     }
 
     /// <summary>Encodes a LeaseLeases response. If the memory budget is exhausted, the result has only the required size.</summary>
@@ -71,5 +86,22 @@ internal static class LeaseResponses
         }
 
         return new(size, payload);
+    }
+
+    /// <summary>Writes the keys to a new buffer. If they do not fit, or the budget lacks the space, it only computes their size.</summary>
+    private static EncodedResponse? TryWriteKeys(IEnumerable<byte[]> keys, int count, long capacityBytes, MemoryBudget memory)
+    {
+        _ = KeyValueResponseEncoder.TryAllocate(capacityBytes, memory, out var payload);
+        using var reservation = new KeyValueResponseEncoder.ResponseReservation(payload, memory);
+        var writer = new WireWriter(payload.Span);
+        long size = 0;
+        foreach (var key in keys)
+        {
+            if (count-- == 0) return null;
+            size += WireWriter.LengthFieldSize(key.Length);
+            if (size <= payload.Length) writer.Bytes(5, key);
+        }
+
+        return new(size, size <= payload.Length ? payload[..(int)size] : default);
     }
 }

@@ -201,18 +201,13 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     }
 
     /// <summary>
-    /// Like <see cref="GetLeaseKeys"/>, without the versions. The layers list all keys of the lease, and possibly keys that have since left
-    /// it, so no key needs a lookup if the number of listed keys is right.
+    /// Lists all keys of a lease, and possibly keys that have since left it. This is much faster than <see cref="GetLeaseKeys"/>, which
+    /// looks up each key, and the list is exact if it has the lease's number of keys.
     /// </summary>
-    public IEnumerable<byte[]> GetLeaseKeyNames(Lease lease)
-    {
-        ReadMeter.Expect(lease.KeyCount);
-
-        // A response enumerates the keys twice, which is much faster in an array than in a tree.
-        if (Leases.HasOnlyRecent(lease) && lease.KeyCount <= MaxCopiedKeys) return Leases.ListRecent(lease.Id, []).ToArray();
-        var listed = AllLayers.ScanLease(new([], null), lease.Id, isUnchecked: static _ => true).Select(found => found.Key);
-        return listed.Skip(lease.KeyCount).Any() ? GetLeaseKeys(lease).Select(version => version.Key) : listed;
-    }
+    /// <remarks>The CPU loads the keys of an array in parallel, whereas a walk of the tree would wait for each key in turn.</remarks>
+    public IEnumerable<byte[]> ListPossibleLeaseKeys(Lease lease) => Leases.HasOnlyRecent(lease) && lease.KeyCount <= MaxCopiedKeys
+        ? Leases.ListRecent(lease.Id, []).ToArray()
+        : AllLayers.ScanLease(new([], null), lease.Id, isUnchecked: static _ => true).Select(found => found.Key);
 
     public byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isAcceptable)
     {

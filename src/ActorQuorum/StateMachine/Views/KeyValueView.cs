@@ -248,7 +248,7 @@ internal sealed class KeyValueView(
 
     private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
         LeaseFields.Read(request, out var fields) is { } rejection ? rejection.At(Revision)
-        : Keys.Leases.Find(fields.Id) is { } lease ? ToResult(LeaseResponses.EncodeKeys(Index.GetLeaseKeyNames(lease), memory))
+        : Keys.Leases.Find(fields.Id) is { } lease ? ToResult(LeaseResponses.EncodeKeys(Index, lease, memory))
         : Rejection.NoSuchLease.At(Revision);
 
     /// <summary>

@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -56,9 +57,14 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
             : time;
         if (time is null || keys is null) return Respond(LeaseResponses.Encode(request.ID, -1), node.Header().Revision, context);
+        if (!request.Keys) return Respond(time.Payload, time.Revision, context);
 
         // Concatenating two protobuf messages merges their fields.
-        return Respond(request.Keys ? (byte[])[.. time.Payload.Span, .. keys.Payload.Span] : time.Payload, keys.Revision, context);
+        var payload = memory.Budget.AllocateResponse(time.Payload.Length + keys.Payload.Length);
+        time.Payload.CopyTo(payload);
+        keys.Payload.CopyTo(payload.AsMemory(time.Payload.Length));
+        PooledResponseBuffer.Return(keys.Payload);
+        return Respond(payload, keys.Revision, context);
     }
 
     /// <summary>Implements LeaseLeases.</summary>

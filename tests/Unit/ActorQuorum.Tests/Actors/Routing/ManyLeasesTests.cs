@@ -128,7 +128,7 @@ public sealed class ManyLeasesTests
         var memory = new MemoryBudget(bytes);
 
         Compare(leases, LeaseResponses.EncodeIds(node.Node.View.State.View.Keys.Leases, memory));
-        Compare(keys, LeaseResponses.EncodeKeys(keys.Keys.Select(key => key.ToByteArray()), memory));
+        Compare(keys, LeaseResponses.TryEncodeKeys(keys.Keys.Select(key => key.ToByteArray()), count, memory)!.Value);
 
         void Compare(IMessage expected, EncodedResponse actual)
         {
@@ -136,6 +136,26 @@ public sealed class ManyLeasesTests
             actual.IsWritten.ShouldBe(actual.SizeBytes <= Math.Max(MemoryBudget.SmallBytes, memory.MaxBytes));
             if (actual.IsWritten) actual.Bytes.ToArray().ShouldBe(expected.ToByteArray());
         }
+    }
+
+    [Theory]
+    [InlineData(20, 20, 1)]
+    [InlineData(40, 20, 1)]
+    [InlineData(10, 20, 2)]
+    [InlineData(2000, 20, 2)]
+    public void The_keys_of_a_lease_are_listed_once_unless_the_first_ones_mislead(int firstBytes, int laterBytes, int passes)
+    {
+        List<byte[]> keys = [.. Enumerable.Range(0, 3000).Select(at => new byte[at < 100 ? firstBytes : laterBytes])];
+        var listed = 0;
+        var memory = new MemoryBudget(1 << 20);
+
+        var response = LeaseResponses.TryEncodeKeys(keys.Where(_ => ++listed > 0), keys.Count, memory)!.Value;
+
+        var expected = new LeaseTimeToLiveResponse { Keys = { keys.Select(key => ByteString.CopyFrom(key)) } };
+        response.Bytes.ToArray().ShouldBe(expected.ToByteArray());
+        (listed / keys.Count, memory.ReservedBytes).ShouldBe((passes, 0));
+        LeaseResponses.TryEncodeKeys(keys, keys.Count - 1, memory).ShouldBeNull();
+        memory.ReservedBytes.ShouldBe(0);
     }
 
     private static List<long> CreateIds(int count) => [.. Enumerable.Range(1, count).Select(id => (long)id)];
