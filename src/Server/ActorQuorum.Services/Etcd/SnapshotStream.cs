@@ -13,6 +13,7 @@ namespace ActorQuorum.Server.Etcd;
 internal static class SnapshotStream
 {
     private const int ChunkBytes = 64 << 10;
+    private const int BufferBytes = 4 * ChunkBytes;
 
     /// <summary>
     /// A client that accepts no data for this long is disconnected, because its snapshot occupies disk space on the node. Kestrel's
@@ -20,7 +21,7 @@ internal static class SnapshotStream
     /// </summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Sends a snapshot and disposes it. Only one chunk is in memory at a time, however slow the client is.</summary>
+    /// <summary>Sends a snapshot and disposes it. It holds two buffers, however slow the client is.</summary>
     /// <exception cref="QuorumException">The node aborted the export to reclaim its disk space.</exception>
     /// <exception cref="StalledClientException">The client stopped reading.</exception>
     public static async Task SendAsync(
@@ -30,16 +31,13 @@ internal static class SnapshotStream
         using var ownedExport = export;
         using var stalled = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, export.Aborted, stalled.Token);
-        var chunk = new byte[ChunkBytes];
-        for (long offset = 0; offset < export.SizeBytes;)
+        await foreach (var (chunk, remainingBytes) in ReadChunksAsync(export))
         {
-            var read = await export.ReadAsync(offset, chunk);
-            offset += read;
             var response = new SnapshotResponse
             {
                 Header = header,
-                RemainingBytes = (ulong)(export.SizeBytes - offset),
-                Blob = UnsafeByteOperations.UnsafeWrap(chunk.AsMemory(0, read)),
+                RemainingBytes = (ulong)remainingBytes,
+                Blob = UnsafeByteOperations.UnsafeWrap(chunk),
             };
             try
             {
@@ -60,6 +58,36 @@ internal static class SnapshotStream
 
             // Pause the timeout during the next disk read, so that a slow disk is not blamed on the client.
             stalled.CancelAfter(Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    /// <summary>Lists the chunks, each with the number of bytes after it. A chunk is valid until the next one is requested.</summary>
+    /// <remarks>The snapshot's bytes are generated as they are read, so the next buffer is filled while the previous one is sent.</remarks>
+    private static async IAsyncEnumerable<(ReadOnlyMemory<byte> Chunk, long RemainingBytes)> ReadChunksAsync(SnapshotExport export)
+    {
+        var filling = new byte[BufferBytes];
+        var sending = new byte[BufferBytes];
+        var reading = export.ReadAsync(0, filling);
+        try
+        {
+            for (long offset = 0; offset < export.SizeBytes;)
+            {
+                var rest = filling.AsMemory(0, await reading);
+                (filling, sending) = (sending, filling);
+                if (offset + rest.Length < export.SizeBytes) reading = export.ReadAsync(offset + rest.Length, filling);
+                while (!rest.IsEmpty)
+                {
+                    var chunk = rest[..Math.Min(ChunkBytes, rest.Length)];
+                    rest = rest[chunk.Length..];
+                    offset += chunk.Length;
+                    yield return (chunk, export.SizeBytes - offset);
+                }
+            }
+        }
+        finally
+        {
+            // The export must not be disposed during a read.
+            await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }
