@@ -133,9 +133,14 @@ internal sealed class IndexLeaf(long generation) : IndexNode(generation)
     /// <summary>
     /// Touches all keys and versions so that the CPU loads them in parallel, whereas a scan would wait for each cache miss in turn.
     /// </summary>
-    public void Prefetch()
+    /// <returns>A meaningless sum, without which the compiler would remove the loads.</returns>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    public long Prefetch()
     {
-        foreach (ref readonly var slot in Slots) _ = (slot.Key.Length, slot.Newest.Older, slot.Newest.ValueLength);
+        var sum = 0L;
+        foreach (ref readonly var slot in Slots) sum += slot.Key.Length + slot.Newest.ValueLength + slot.Newest.ModRevision;
+        foreach (ref readonly var slot in Slots) sum += slot.Newest.Older?.ModRevision ?? 0;
+        return sum;
     }
 
     /// <summary>Inserts a slot. The leaf must not be full.</summary>

@@ -130,6 +130,7 @@ internal ref struct LiveKeys
             if (IsNewest && child.Counts.Live == 0) continue;
             if (child.Node is IndexLeaf leaf)
             {
+                if (!IsNewest) leaf.Prefetch();
                 _leaf = leaf;
                 _slot = 0;
                 return true;

@@ -148,10 +148,12 @@ internal static class KeyValueResponseEncoder
 
         using var reservation = new ResponseReservation(payload, memory);
         var writer = new WireWriter(payload.Span);
-        if (!keysOnly) StoredValue.Prefetch(keysToReturn);
-        foreach (var version in keysToReturn)
+        for (var start = 0; start < keysToReturn.Length; start += StoredValue.PrefetchedValues)
         {
-            Write(ref writer, 2, version, keysOnly);
+            // Prefetch one group at a time, because the values of a large range would evict each other from the CPU cache.
+            var group = keysToReturn.Slice(start, Math.Min(StoredValue.PrefetchedValues, keysToReturn.Length - start));
+            if (!keysOnly) StoredValue.Prefetch(group);
+            foreach (var version in group) Write(ref writer, 2, version, keysOnly);
         }
 
         WriteTrailer(ref writer, hasMore, count);

@@ -33,7 +33,8 @@ internal abstract class ValueSource
 /// </remarks>
 internal abstract class StoredValue
 {
-    private const int PrefetchedValues = 32;
+    /// <summary>The number of values whose loads <see cref="Prefetch"/> overlaps.</summary>
+    public const int PrefetchedValues = 32;
 
     /// <summary>
     /// A value of at least this size that nearly fills the array it arrived in keeps that array, instead of being copied.
