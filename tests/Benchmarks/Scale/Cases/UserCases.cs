@@ -95,7 +95,7 @@ internal static class UserCases
             var auth = new AuthClient(trial.Calls);
             await auth.RoleAddAsync(new() { Name = trial.Name });
             await prepare(trial, auth);
-            await trial.MeasureAsync(trial.Size, () => trial.RunAqAsync(getArguments(trial)));
+            await trial.RepeatAsync(() => trial.RunAqAsync(getArguments(trial)));
         });
 
     private static async Task<CallInvoker> ConnectAsync(Trial trial, string user) => trial.Via == Via.Json
