@@ -45,16 +45,8 @@ internal static class LeaseResponses
 
     /// <summary>
     /// Encodes the <c>keys</c> field of a LeaseTimeToLive response. If the memory budget is exhausted, the result has only the required
-    /// size.
+    /// size. Returns null if the list has more than <paramref name="count"/> keys.
     /// </summary>
-    public static EncodedResponse EncodeKeys(KeyIndexRoot index, Lease lease, MemoryBudget memory)
-    {
-        ReadMeter.Expect(lease.KeyCount);
-        return TryEncodeKeys(index.ListPossibleLeaseKeys(lease), lease.KeyCount, memory)
-            ?? TryEncodeKeys(index.GetLeaseKeys(lease).Select(version => version.Key), lease.KeyCount, memory)!.Value;
-    }
-
-    /// <summary>Like <see cref="EncodeKeys"/>, but returns null if the list has more than <paramref name="count"/> keys.</summary>
     /// <remarks>
     /// Listing the keys takes most of the time, so the size is extrapolated from the first ones. A second pass is needed only if that
     /// estimate is too small, or too large for the budget.

@@ -248,8 +248,15 @@ internal sealed class KeyValueView(
 
     private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
         LeaseFields.Read(request, out var fields) is { } rejection ? rejection.At(Revision)
-        : Keys.Leases.Find(fields.Id) is { } lease ? ToResult(LeaseResponses.EncodeKeys(Index, lease, memory))
+        : Keys.Leases.Find(fields.Id) is { } lease ? ToResult(EncodeKeys(lease))
         : Rejection.NoSuchLease.At(Revision);
+
+    private EncodedResponse EncodeKeys(Lease lease)
+    {
+        ReadMeter.Expect(lease.KeyCount);
+        return LeaseResponses.TryEncodeKeys(Index.ListPossibleLeaseKeys(lease), lease.KeyCount, memory)
+            ?? LeaseResponses.TryEncodeKeys(Index.GetLeaseKeys(lease).Select(version => version.Key), lease.KeyCount, memory)!.Value;
+    }
 
     /// <summary>
     /// Converts a response to a result, or to an error if it did not fit into memory. A txn needs two copies, because its parts are built
