@@ -18,8 +18,8 @@ namespace ActorQuorum.Locks;
 /// </list>
 /// To avoid a thundering herd, a node defers a release for all but the next holder (<see cref="LockWaiter.WatchQueue"/>). A waiter far back
 /// in the queue also first watches only its own key and, for each slot, one key ahead of it. When any of them is deleted, it reads its
-/// position again, and is then usually near enough to the head for step 3. It learns of those keys from the queue's watch if there are many
-/// slots, or if they belong to its own process and that watch is open anyway.
+/// position again, and is then usually near enough to the head for step 3. The waiter uses the queue's watch for those keys if there
+/// are many slots, or if the keys have the waiter's lease and that watch is already open.
 /// </remarks>
 internal sealed class LockQueue(QuorumStore store) : IDisposable
 {

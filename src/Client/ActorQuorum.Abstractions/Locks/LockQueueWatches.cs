@@ -34,7 +34,8 @@ internal sealed class LockQueueWatches(QuorumStore store) : IDisposable
     }
 
     /// <summary>
-    /// Whether an open watch reports the departures of a position's blockers at once. A node defers those of other leases.
+    /// Whether the queue's watch is open, and all blockers have the waiter's lease. A node reports their departures at once, whereas it
+    /// can defer the departures of keys with other leases.
     /// </summary>
     public bool IsWatchingBlockers(LockWaiter waiter, QueuePosition position)
     {

@@ -21,7 +21,7 @@ internal static class SnapshotStream
     /// </summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Sends a snapshot and disposes it. It holds two buffers, however slow the client is.</summary>
+    /// <summary>Sends and disposes a snapshot. The call holds only two buffers, however slow the client is.</summary>
     /// <exception cref="QuorumException">The node aborted the export to reclaim its disk space.</exception>
     /// <exception cref="StalledClientException">The client stopped reading.</exception>
     public static async Task SendAsync(
