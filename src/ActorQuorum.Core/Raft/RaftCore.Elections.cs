@@ -14,6 +14,9 @@ internal sealed partial class RaftCore
     private TimeSpan _leaderLastHeard;
     private MemberId _lastLeader;
 
+    /// <summary>Whether a candidate with an outdated log has asked for this member's vote since it last knew an active leader.</summary>
+    private bool _isAheadOfCandidate;
+
     /// <summary>
     /// Dissertation §9.6: first asks whether an election could be won, so that a disconnected node does not raise the term.
     /// </summary>
@@ -66,6 +69,7 @@ internal sealed partial class RaftCore
             return;
         }
 
+        _isAheadOfCandidate |= !_log.IsUpToDate(request.LastLogIndex, request.LastLogTerm);
         if (request.IsPreVote)
         {
             // A pre-vote is not binding, so neither the term nor the vote changes.
@@ -196,6 +200,7 @@ internal sealed partial class RaftCore
 
         _lastLeader = leader;
         _leaderLastHeard = _now;
+        _isAheadOfCandidate = false;
         _candidacy.LeaderHeard();
         ResetElectionDeadline();
     }
@@ -204,6 +209,7 @@ internal sealed partial class RaftCore
     {
         var supporters = Supporters();
         Leader = Self;
+        _isAheadOfCandidate = false;
         ChangeRole(Role.Leader, RoleCause.VotesWon, MemberId.None, supporters);
         StartLeadership();
     }

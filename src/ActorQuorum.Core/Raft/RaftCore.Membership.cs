@@ -114,7 +114,7 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Raft §6: once C_old,new is committed, the leader appends C_new, even if a previous leader began the change. Once C_new is committed,
-    /// the leader responds to the caller, and steps down if it is not part of C_new.
+    /// the leader responds to the caller, and steps down if it is not a voter in C_new.
     /// </summary>
     private void AdvanceMembership()
     {
@@ -133,7 +133,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Steps down after this leader's removal. It first broadcasts the commit index and asks the best successor to start an election.
+    /// Steps down because this leader is no voter. It first broadcasts the commit index and asks the best successor to start an election.
     /// </summary>
     private void LeaveCluster()
     {
@@ -215,13 +215,18 @@ internal sealed partial class RaftCore
     private bool IsReachable(Progress follower) => _now - follower.LastHeard < _options.ElectionTimeout;
 
     /// <summary>
-    /// Whether this member may start an election. It may not while it installs a snapshot, if its data directory has been replaced by a
-    /// newer one or has lost entries, or if it is a learner or has been removed. A voter whose removal is not committed yet still may,
-    /// because it can be the only node able to complete the change (dissertation §4.2.2).
+    /// Whether this member may start an election. It may not while it installs a snapshot, or if its data directory has been replaced by a
+    /// newer one or has lost entries. Unless it is a voter, it must also be <see cref="IsNeededAsCandidate"/>.
     /// </summary>
     public bool CanCampaign =>
-        _installing is null && !IsSuperseded && !_hasLostEntries
-        && (Membership.IsVoter(Self) || _memberships.CommittedAt(CommitIndex).IsVoter(Self));
+        _installing is null && !IsSuperseded && !_hasLostEntries && (Membership.IsVoter(Self) || IsNeededAsCandidate);
+
+    /// <summary>
+    /// Dissertation §4.2.2: during a change, a learner or a removed member can still be a voter in another member's log. If it has to deny
+    /// that member its vote, it may be the only node that can win. It then campaigns without counting its own vote, and steps down after
+    /// its first commit. Once its removal is committed, the remaining voters can elect a leader without it.
+    /// </summary>
+    private bool IsNeededAsCandidate => _isAheadOfCandidate && (IsMember(Self) || MembershipIndex > CommitIndex);
 
     private bool IsMember(MemberId id) => Membership.Find(id) is not null;
 

@@ -58,7 +58,7 @@ internal sealed class RoleChangeLogger(ILogger logger, string self, Func<MemberI
         RoleCause.LeaderHeard => $"{nameOf(change.Leader)} is the leader",
         RoleCause.QuorumLost => "lost contact with the majority",
         RoleCause.HandedOver => $"{nameOf(change.Other)} is handing over",
-        RoleCause.Detached => "it is no longer a member",
+        RoleCause.Detached => "it is not a voter",
         _ => change.Cause.ToString(),
     };
 }

@@ -19,7 +19,7 @@ internal static class StaleInputs
         for (var run = 0; run < 300; run++) random.Pick<Action<Random>>(Restart, CollectPreVotes, Verify, Pause, TimeWrite)(random);
     }
 
-    /// <summary>A member can campaign if it is a voter in the latest configuration, or in the committed one.</summary>
+    /// <summary>The snapshot has the committed configuration, but only the latest one decides whether a member campaigns.</summary>
     private static void Restart(Random random)
     {
         var count = random.Next(1, 6);
@@ -32,7 +32,8 @@ internal static class StaleInputs
         var last = snapshot.Term == 1 ? Math.Max(count, index) : index;
         Check.Equal(last, core.Log.LastIndex);
         Check.SameItems(all[last].Members, core.Membership.Members);
-        Check.Equal(all[last].IsVoter(core.Self) || all[index].IsVoter(core.Self), core.CanCampaign);
+        Check.SameItems(all[index].Members, core.MembershipAt(core.CommitIndex).Members);
+        Check.Equal(all[last].IsVoter(core.Self), core.CanCampaign);
     }
 
     private static void CollectPreVotes(Random random)

@@ -1,10 +1,15 @@
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Tests.Harness;
+using static ActorQuorum.Core.Tests.Harness.Changes;
 
 namespace ActorQuorum.Core.Tests.Properties;
 
 /// <summary>Schedules seldom give the members very different logs. These elections begin with any logs that Raft permits.</summary>
 public sealed class ElectionModelTests
 {
+    private const int NodeCount = 5;
+
     [Theory]
     [Trait("Kind", "search")]
     [InlineData(1)]
@@ -45,5 +50,60 @@ public sealed class ElectionModelTests
                 return (log[^1], log.Length);
             }
         }
+    }
+
+    /// <summary>
+    /// The leader of term 1 has changed the voters, and each member has restarted with a prefix of its log. The leader of term 2 may have
+    /// missed the last configuration, and sent its own first entry to some members.
+    /// </summary>
+    [Theory]
+    [Trait("Kind", "search")]
+    [InlineData(1)]
+    public void A_quorum_finds_a_leader_wherever_a_membership_change_was_interrupted(int seed)
+    {
+        var random = new Random(seed);
+        for (var round = 0; round < 300;)
+        {
+            var history = DrawConfigurations(random);
+            var lengths = Enumerable.Range(0, NodeCount).Select(_ => Math.Max(1, history.Count - random.Next(3))).ToArray();
+            var isUp = lengths.Select(_ => random.Next(4) > 0).ToArray();
+            var committed = history.Count - 1;
+            var isPossible = Enumerable.Range(1, committed).All(index => IsQuorum(index, at => lengths[at] >= index));
+            if (!isPossible || !IsQuorum(committed, at => isUp[at]) || !IsQuorum(committed + 1, at => isUp[at])) continue;
+            round++;
+
+            var hasSecondLeader = IsQuorum(committed, at => lengths[at] <= committed);
+            var cluster = CoreCluster.From(NodeCount, number =>
+            {
+                List<Entry> log = [.. history.Take(lengths[number - 1]).Select((members, at) => CreateConfigEntry(at + 1, 1, members))];
+                if (hasSecondLeader && log.Count == committed && random.Next(3) == 0) log.Add(Logs.CreateEntry(committed + 1, 2));
+                return CoreCluster.Founded(3, term: 2) with { Entries = [.. log] };
+            });
+            for (var at = 0; at < NodeCount; at++) cluster.Nodes[at].IsUp = isUp[at];
+            cluster.RunUntil(() => cluster.Nodes.Any(node =>
+                node.Role == Role.Leader && node.Core.Membership.IsVoter(node.Id) && node.CommitIndex == node.Core.Log.LastIndex));
+
+            bool IsQuorum(int index, Func<int, bool> includes) => history[index - 1].IsQuorum(id => includes((int)id.Value - 1));
+        }
+    }
+
+    /// <summary>Returns the configurations of up to three changes. The last change may end at its joint configuration.</summary>
+    private static List<Membership> DrawConfigurations(Random random)
+    {
+        int[] voters = [1, 2, 3];
+        var learners = new List<int> { 4, 5 };
+        List<Membership> history = [WithLearners(Joint([], voters))];
+        for (var changes = random.Next(1, 4); changes > 0; changes--)
+        {
+            int[] next = [.. voters.Concat(learners).Where(number => random.Next(4) > 0).DefaultIfEmpty(voters[0])];
+            learners.RemoveAll(next.Contains);
+            history.AddRange(WithLearners(Joint(voters, next)), WithLearners(Joint([], next)));
+            voters = next;
+        }
+
+        return history[..^random.Next(2)];
+
+        Membership WithLearners(Membership members) =>
+            members.With(learners.Select(number => new ClusterMember(CoreCluster.Id(number), CoreCluster.GetIncarnation(number))));
     }
 }

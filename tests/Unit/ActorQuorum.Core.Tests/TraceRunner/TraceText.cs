@@ -83,7 +83,7 @@ internal sealed class TraceText(Func<MemberId, string> nameOf, Func<int> founder
         RoleCause.LeaderHeard => $"{nameOf(change.Leader)} leads",
         RoleCause.QuorumLost => "no quorum heard",
         RoleCause.HandedOver => "leadership handed over",
-        RoleCause.Detached => "no longer a member",
+        RoleCause.Detached => "not a voter",
         _ => throw new TraceException($"cannot format the cause {change.Cause}"),
     };
 

@@ -64,27 +64,6 @@ public sealed class DetachTests
         node.Cluster.Network.ShouldBeEmpty();
     }
 
-    /// <summary>
-    /// Dissertation §4.2.2: the member being removed may have an entry that the other members lack. They may be unable to elect a
-    /// leader without its vote, so it must be able to campaign itself.
-    /// </summary>
-    [Fact]
-    public void A_member_outside_an_uncommitted_configuration_can_start_an_election_without_its_own_vote()
-    {
-        var cluster = CoreCluster.From(2, n => new(new(1, MemberId.None, true, CoreCluster.View(2)), n == 1
-            ? [CreateConfigEntry(1, 1, Joint([1, 2], [2])), CreateConfigEntry(2, 1, new([CoreCluster.View(2)[1]]))]
-            : [CreateConfigEntry(1, 1, Joint([1, 2], [2]))]));
-        var removed = cluster[1];
-        cluster.AdvanceToDeadline(removed);
-        removed.Role.ShouldBe(Role.PreCandidate, "its own vote does not count");
-        cluster.Run(TimeSpan.FromSeconds(3));
-        var leader = cluster[2];
-        leader.Role.ShouldBe(Role.Leader);
-        GetVoters(leader).ShouldBe([2]);
-        leader.CommitIndex.ShouldBe(leader.Core.Log.LastIndex);
-        removed.Role.ShouldBe(Role.Follower);
-    }
-
     [Fact]
     public void A_detached_member_learns_of_its_removal_and_stays_quiet()
     {

@@ -98,7 +98,7 @@ function roleText({node, role, was, term, leader, cause, other, silence, votes})
     case 'ElectionLost': return `${node} does not get a majority.`;
     case 'LeaderHeard': return `${node} follows ${leader}, the leader of term ${term}.`;
     case 'QuorumLost': return `${node} steps down, because it no longer hears from a majority.`;
-    case 'Detached': return `${node} is no longer a member, and steps down.`;
+    case 'Detached': return `${node} is not a voter, and steps down.`;
     case 'HigherTerm':
       return was === 'Follower' ? null
         : `${node} hears of term ${term} from ${other}, and ${was === 'Leader' ? 'steps down' : 'abandons its election'}.`;
