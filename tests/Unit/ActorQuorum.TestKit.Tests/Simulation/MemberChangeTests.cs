@@ -1,4 +1,5 @@
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Events;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
@@ -112,6 +113,39 @@ public sealed class MemberChangeTests
         cluster.Restart(wipedNode);
         cluster.RunUntil(() => wipedNode.CanVote, "accepted by a leader that its configuration file does not list");
         cluster.RunUntilConverged();
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_cluster_serves_again_after_two_leaders_fail_during_a_promotion(ulong seed)
+    {
+        var cluster = new SimulatedCluster(3, seed);
+        var first = cluster.RunUntilLeader();
+        var learner = cluster.Add();
+        ShouldSucceed(cluster, cluster.AttachLearners(first, learner));
+        cluster.Join(learner);
+        cluster.RunUntil(() => learner.CanVote, "the learner has joined");
+        ShouldSucceed(cluster, cluster.Put(first, "a", "1"));
+        cluster.RunUntilConverged();
+
+        // Only the first leader has the promotion, and only the learner gets an entry from the second leader.
+        cluster.Isolate(first);
+        cluster.Promote(first, learner);
+        cluster.Drop<AppendEntries>(message => message.To != learner.Name);
+        cluster.RunUntil(() => learner.Core.Log.LastTerm > first.Term, "the learner has the newest log");
+        first.Core.Membership.IsJoint.ShouldBeTrue();
+        cluster.Crash(cluster.Leader!);
+        cluster.Heal();
+
+        cluster.RunUntil(() => learner.Role == ActorQuorum.Role.Leader, "the learner ends the deadlock");
+        cluster.RunUntil(() => cluster.Leader is { } leader && leader != learner, "a voter takes over");
+        ShouldSucceed(cluster, cluster.Put(learner, "b", "2"));
+        cluster.Voters.ShouldBe(["n1", "n2", "n3"]);
+        ShouldSucceed(cluster, cluster.Promote(first, learner));
+        cluster.RunUntilConverged();
+        learner.Content.Keys.Order(StringComparer.Ordinal).ShouldBe(["a", "b"]);
     }
 
     private static void ShouldSucceed(SimulatedCluster cluster, SimulatedRequest request)
