@@ -28,6 +28,7 @@ internal sealed class FollowerModel
     private long? _outdatedSince;
     private bool _isIgnored;
     private bool _hasLost;
+    private bool _isAheadOfCandidate;
     private SnapshotMetadata? _installing;
 
     private FollowerModel(Random random)
@@ -47,7 +48,7 @@ internal sealed class FollowerModel
     private long Now => _node.Now;
     private bool HasLeader => !Core.Leader.IsNone && Now - _heardAt < ElectionTime;
     private bool IsBound => _recorded.Incarnation == Incarnation;
-    private bool CanLead => IsBound && _recorded.IsVoter && !_hasLost && _installing is null;
+    private bool CanLead => IsBound && (_recorded.IsVoter || _isAheadOfCandidate) && !_hasLost && _installing is null;
 
     [PropertyTest("raft-follower", seeds: 4)]
     public static void A_followers_replies_votes_and_elections_follow_the_protocol(ulong seed)
@@ -105,6 +106,8 @@ internal sealed class FollowerModel
 
     private List<RaftMessage> Send(RaftMessage message) => [.. _node.Turn(new Received(message)).Messages];
 
+    private void HearLeader() => (_heardAt, _isAheadOfCandidate) = (Now, false);
+
     private bool Has(long index, long term) =>
         index <= Core.Log.LastIndex && (index < Core.Log.BaseIndex || Core.Log.TermAt(index) == term);
 
@@ -139,7 +142,8 @@ internal sealed class FollowerModel
         if (reply is null) return;
         if (!isStale)
         {
-            (_heardAt, _checkedTerm, _isIgnored) = (Now, term, beat.KnownIncarnation > Incarnation);
+            HearLeader();
+            (_checkedTerm, _isIgnored) = (term, beat.KnownIncarnation > Incarnation);
             if (Core.CanVote && !_isIgnored) _hasLost |= isAhead || isOtherTerm;
             if (!continues || !(_hasLost || _isIgnored)) _outdatedSince = null;
             if (_hasLost || _isIgnored) _outdatedSince ??= Now;
@@ -170,7 +174,7 @@ internal sealed class FollowerModel
             Founding = PickFounding(), Session = _random.Next(9),
         };
         var isHeard = !_hasLost && term >= Core.Term && !(Core.CanVote && append.Founding == 7);
-        if (isHeard) _heardAt = Now;
+        if (isHeard) HearLeader();
         var isStored = Send(append).OfType<AppendEntriesReply>().Any(reply => reply.IsSuccess && reply.Session == append.Session);
         Check.Equal(isHeard && _installing is null, isStored, _node);
         Check.Equal(isStored ? last + 1 : last, Core.Log.LastIndex, _node);
@@ -187,7 +191,7 @@ internal sealed class FollowerModel
         var isHeard = term >= Core.Term && (founders == 3 || !Core.CanVote);
         var isTaken = isHeard && !_hasLost && _installing is null;
         var isNeeded = isNew || isDamaged || (isStuck && index > Core.AppliedIndex);
-        if (isHeard) _heardAt = Now;
+        if (isHeard) HearLeader();
         var effects = _node.Turn(
             new SnapshotArrived(GetLeader(term), term, snapshot) { IsNeededToApply = isStuck, IsStateDamaged = isDamaged });
         Check.Equal(isTaken && isNeeded, effects.InstallSnapshot is not null, _node);
@@ -202,11 +206,14 @@ internal sealed class FollowerModel
         var request = new RequestVote(
             0, candidate, Core.Self, term, (ulong)((long)candidate.Value * 1000 + directory), Core.Log.LastIndex + longer,
             Core.Log.LastTerm + newer, IsPreVote: _random.OneIn(2), IsTransfer: _random.OneIn(3));
-        var listens = !_hasLost && (request.IsTransfer || !HasLeader) && term >= Core.Term;
+        var isOpen = !_hasLost && (request.IsTransfer || !HasLeader);
+        var isUpToDate = (newer, longer).CompareTo((0, 0)) >= 0;
+        var listens = isOpen && term >= Core.Term;
+        _isAheadOfCandidate |= isOpen && !isUpToDate;
         var isFree = request.IsPreVote || term > Core.Term || new[] { Core.Vote, Core.Leader }.All(id => id.IsNone || id == candidate);
         var nextTerm = listens && !request.IsPreVote ? term : Core.Term;
         var reply = Send(request).OfType<RequestVoteReply>().SingleOrDefault();
-        var isQualified = directory >= 0 && (newer, longer).CompareTo((0, 0)) >= 0;
+        var isQualified = directory >= 0 && isUpToDate;
         Check.Equal(_hasLost ? null : listens && isFree && IsBound && isQualified, reply?.IsGranted, _node);
         Check.Equal(nextTerm, Core.Term, _node);
         if (reply is not { IsGranted: true, IsPreVote: false }) return;
