@@ -1,3 +1,5 @@
+using ActorQuorum.Core.Raft.Log;
+
 namespace ActorQuorum.Core.Raft;
 
 /// <summary>
@@ -15,5 +17,6 @@ internal interface IRollbackFence
     /// True if the members run on copied data directories, so that the operator may only have moved the files and nothing may be lost.
     /// False if they were restored from a backup.
     /// </param>
-    ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove);
+    /// <param name="recentEntries">The end of the log, which can contain a previous leader's skip that is not applied yet.</param>
+    ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove, IEnumerable<Entry> recentEntries);
 }

@@ -37,7 +37,7 @@ internal sealed partial class RaftCore
         var fence = FindRollbackFence();
         if (MembershipIndex == 0) AppendConfiguration(Membership);
         else if (fence is null) AppendOwn(EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
-        if (fence is not null) AppendOwn(EntryKind.Command, fence.CreateSkipCommand(mayBeMove: !IsFreshlyRestored));
+        if (fence is not null) AppendOwn(EntryKind.Command, fence.CreateSkipCommand(mayBeMove: !IsFreshlyRestored, _log.LoadedEntries));
     }
 
     private void LeaveLeadership()

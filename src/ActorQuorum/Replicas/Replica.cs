@@ -206,7 +206,7 @@ internal sealed class Replica(
 
     private RollbackFence CreateRollbackFence(TimeProvider time)
     {
-        // A candidate has not applied its log yet, which can contain an earlier skip.
+        // A candidate has not applied its log yet, which can contain an earlier skip that the core no longer has in memory.
         var logged = FreshNumbers.FindReachedRevision(View.State.View.Revision, storage.Durable.Entries);
 
         // A seed is the snapshot from which a restored cluster bootstraps. Only after an import is that cluster its own origin.

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.StateMachine.Operations;
 using Microsoft.Extensions.Logging;
@@ -45,11 +46,11 @@ internal sealed class RollbackFence(TimeProvider time, Func<long> getRevision, I
     /// Creates the command that makes the revision jump ahead. <paramref name="mayBeMove"/> records that the directories may only have been
     /// moved, without losing writes.
     /// </summary>
-    public ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove)
+    public ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove, IEnumerable<Entry> recentEntries)
     {
         logger.LogInformation(
             "The cluster skips revisions so that fencing tokens keep rising, because its data directories were copied or restored");
-        var skip = new FreshNumbers(time.GetUtcNow()).SkipWhileRunning(getRevision());
+        var skip = new FreshNumbers(time.GetUtcNow()).SkipWhileRunning(FreshNumbers.FindReachedRevision(getRevision(), recentEntries));
         return SkipRevisionsCommand.Encode(mayBeMove || IsImportedFromEtcd ? skip.MarkAsMove() : skip);
     }
 }

@@ -49,6 +49,8 @@ internal sealed class RaftLog
 
     public long FirstLoadedIndex { get; private set; }
 
+    public IEnumerable<Entry> LoadedEntries => _entries.OfType<Entry>();
+
     public long LastIndex => BaseIndex + _entries.Count;
 
     public long LastTerm => TermAt(LastIndex);

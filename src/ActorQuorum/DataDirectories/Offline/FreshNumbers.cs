@@ -26,6 +26,12 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     /// </summary>
     private const long RevisionsAheadOfClock = 1_000_000_000;
 
+    /// <summary>How far rounding, or another member's clock, can put a recent jump ahead of this clock: five seconds.</summary>
+    private const long MaxRevisionsOfRecentJump = 500_000;
+
+    /// <summary>The number of revisions that a cluster skips right after another jump: half a second.</summary>
+    private const long RevisionsAfterRecentJump = 50_000;
+
     /// <summary>
     /// Counts 100,000 revisions per second, and stays below 10^14 until 2056. Lua clients write numbers with only 14 digits.
     /// </summary>
@@ -81,8 +87,17 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     public NumberSkip SkipFrom(long revision) => CreateSkip(revision < MinLargeRevision ? s_revisionClock : s_largeRevisionClock);
 
     /// <summary>Like <see cref="SkipFrom"/>, but with a small increment, so that repeated jumps stay close to the clock.</summary>
-    public NumberSkip SkipWhileRunning(long revision) =>
-        IsInRange(now) ? SkipFrom(revision) with { Fallback = RevisionsAheadOfClock } : SkipFrom(revision);
+    /// <remarks>
+    /// When a leader fails right after its jump, its successor jumps again before the clock has reached the first target. Adding the
+    /// increment would put the cluster hours ahead of the clock, and a rollback during those hours would lower its fencing tokens.
+    /// </remarks>
+    public NumberSkip SkipWhileRunning(long revision)
+    {
+        var skip = SkipFrom(revision);
+        if (!IsInRange(now)) return skip;
+        var isNearClock = revision - skip.Target <= MaxRevisionsOfRecentJump;
+        return new(isNearClock ? Math.Max(skip.Target, revision + RevisionsAfterRecentJump) : skip.Target, RevisionsAheadOfClock);
+    }
 
     private static bool IsInRange(DateTimeOffset time) => time >= s_earliest && time < s_latest;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -32,25 +33,43 @@ public sealed class RollbackFenceTests
         var store = new KeyValueStore();
         store.RaiseLevel(1, 2);
 
-        store.Apply(2, fence.CreateSkipCommand(mayBeMove));
+        store.Apply(2, fence.CreateSkipCommand(mayBeMove, []));
 
         store.Gaps.InvalidatesWatchFrom(2).ShouldBe(!mayBeMove);
         store.Gaps.InvalidatesWatchFrom(3).ShouldBeTrue();
     }
 
-    [Fact]
-    public void A_revision_that_is_ahead_of_the_clock_stays_within_hours_of_it()
+    [Theory]
+    [InlineData(-1, 3_153_600_000_000)]
+    [InlineData(0, 3_153_600_050_000)]
+    [InlineData(5, 3_153_600_550_000)]
+    [InlineData(6, 3_154_600_600_000)]
+    public void Only_a_revision_that_is_far_ahead_of_the_clock_jumps_by_hours(int secondsAhead, long expected)
     {
-        var fence = CreateFence(2026);
         var store = new KeyValueStore();
         store.RaiseLevel(1, 2);
+        var first = new Entry(2, 1, EntryKind.Command, CreateFence(2026, secondsAhead).CreateSkipCommand(mayBeMove: false, []));
 
-        store.Apply(2, fence.CreateSkipCommand(mayBeMove: false));
-        store.Apply(3, fence.CreateSkipCommand(mayBeMove: false));
+        store.Apply(2, first.Payload);
+        store.Apply(3, CreateFence(2026).CreateSkipCommand(mayBeMove: false, [first]));
 
-        store.Revision.ShouldBe(3_154_600_000_000);
+        store.Revision.ShouldBe(expected);
     }
 
-    private static RollbackFence CreateFence(int year) =>
-        new(new FakeTimeProvider(new(year, 1, 1, 0, 0, 0, TimeSpan.Zero)), () => 1, NullLogger.Instance);
+    [Fact]
+    public void Leaders_that_fail_right_after_their_jumps_leave_the_revision_within_seconds_of_the_clock()
+    {
+        var store = new KeyValueStore();
+        store.RaiseLevel(1, 2);
+        List<Entry> log = [];
+        for (var term = 1; term <= 4; term++)
+            log.Add(new(term + 1, term, EntryKind.Command, CreateFence(2026).CreateSkipCommand(mayBeMove: true, log)));
+
+        foreach (var entry in log) store.Apply(entry.Index, entry.Payload);
+
+        store.Revision.ShouldBeInRange(3_153_600_000_000, 3_153_600_300_000);
+    }
+
+    private static RollbackFence CreateFence(int year, int seconds = 0) => new(
+        new FakeTimeProvider(new DateTimeOffset(year, 1, 1, 0, 0, 0, TimeSpan.Zero).AddSeconds(seconds)), () => 1, NullLogger.Instance);
 }

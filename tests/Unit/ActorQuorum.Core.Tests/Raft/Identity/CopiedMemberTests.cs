@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Tests.Harness;
 
@@ -86,6 +87,6 @@ public sealed class CopiedMemberTests
 
         public long GetNextTerm(long currentTerm) => currentTerm + SkippedTerms;
 
-        public ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove) => "skip"u8.ToArray();
+        public ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove, IEnumerable<Entry> recentEntries) => "skip"u8.ToArray();
     }
 }
