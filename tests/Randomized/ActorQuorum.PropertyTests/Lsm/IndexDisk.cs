@@ -111,7 +111,10 @@ internal sealed class IndexDisk
         for (var steps = 0; !isFinal || Planner.Unfinished.Any(); steps++)
         {
             steps.ShouldBeLessThan(50_000, "a sweep must end");
-            Begin((isFinal ? Planner.ChooseRoutine() : Planner.ChooseSweep(out isFinal)).ShouldNotBeNull(), emptied.Contains);
+            var choice = (isFinal ? Planner.ChooseRoutine() : Planner.ChooseSweep(out isFinal)).ShouldNotBeNull();
+
+            // An earlier merge could copy a value that the final one drops, which would leave garbage for the next sweep.
+            Begin(choice, file => isFinal && emptied.Contains(file));
             while (_running is not null) Advance(5000);
         }
 
