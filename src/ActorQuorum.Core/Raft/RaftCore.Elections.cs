@@ -14,7 +14,7 @@ internal sealed partial class RaftCore
     private TimeSpan _leaderLastHeard;
     private MemberId _lastLeader;
 
-    /// <summary>Whether a candidate with an outdated log has asked for this member's vote since it last knew an active leader.</summary>
+    /// <summary>Whether a candidate with an older log has asked for a vote since this member last had an active leader.</summary>
     private bool _isAheadOfCandidate;
 
     /// <summary>

@@ -128,14 +128,14 @@ internal sealed partial class RaftCore
 
         if (_changeRequest is { } requestId) _effects.ChangesDone.Add(new(requestId, latest));
         _changeRequest = null;
-        if (!latest.IsVoter(Self)) LeaveCluster();
+        if (!latest.IsVoter(Self)) StepDownAsNonVoter();
         else if (_transferTo.IsNone) AdvancePromotions();
     }
 
     /// <summary>
-    /// Steps down because this leader is no voter. It first broadcasts the commit index and asks the best successor to start an election.
+    /// Broadcasts the commit index, asks the best successor to start an election, and becomes a follower.
     /// </summary>
-    private void LeaveCluster()
+    private void StepDownAsNonVoter()
     {
         BroadcastHeartbeat();
         if (BestSuccessor(Membership) is { } successor)
@@ -222,9 +222,9 @@ internal sealed partial class RaftCore
         _installing is null && !IsSuperseded && !_hasLostEntries && (Membership.IsVoter(Self) || IsNeededAsCandidate);
 
     /// <summary>
-    /// Dissertation §4.2.2: during a change, a learner or a removed member can still be a voter in another member's log. If it has to deny
-    /// that member its vote, it may be the only node that can win. It then campaigns without counting its own vote, and steps down after
-    /// its first commit. Once its removal is committed, the remaining voters can elect a leader without it.
+    /// Dissertation §4.2.2: during a change, a non-voter (a learner or a removed member) can still be a voter in a candidate's log. If the
+    /// non-voter's log is newer, it denies the vote, and may be the only node that can win. So the non-voter campaigns without counting its
+    /// own vote, and steps down after its first commit. A member whose removal is committed is never needed.
     /// </summary>
     private bool IsNeededAsCandidate => _isAheadOfCandidate && (IsMember(Self) || MembershipIndex > CommitIndex);
 

@@ -61,7 +61,7 @@ internal enum RoleCause
     /// <summary>The previous leader transferred its leadership to this node.</summary>
     HandedOver,
 
-    /// <summary>The leader is no voter in the committed configuration, usually because it was removed (Raft §6).</summary>
+    /// <summary>The leader is not a voter in the committed configuration, usually because it was removed (Raft §6).</summary>
     Detached,
 }
 

@@ -95,8 +95,8 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     {
         var skip = SkipFrom(revision);
         if (!IsInRange(now)) return skip;
-        var isNearClock = revision - skip.Target <= MaxRevisionsOfRecentJump;
-        return new(isNearClock ? Math.Max(skip.Target, revision + RevisionsAfterRecentJump) : skip.Target, RevisionsAheadOfClock);
+        var isFarAhead = revision - skip.Target > MaxRevisionsOfRecentJump;
+        return new(isFarAhead ? skip.Target : Math.Max(skip.Target, revision + RevisionsAfterRecentJump), RevisionsAheadOfClock);
     }
 
     private static bool IsInRange(DateTimeOffset time) => time >= s_earliest && time < s_latest;

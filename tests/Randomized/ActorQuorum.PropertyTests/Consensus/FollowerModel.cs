@@ -206,10 +206,10 @@ internal sealed class FollowerModel
         var request = new RequestVote(
             0, candidate, Core.Self, term, (ulong)((long)candidate.Value * 1000 + directory), Core.Log.LastIndex + longer,
             Core.Log.LastTerm + newer, IsPreVote: _random.OneIn(2), IsTransfer: _random.OneIn(3));
-        var isOpen = !_hasLost && (request.IsTransfer || !HasLeader);
+        var considersRequests = !_hasLost && (request.IsTransfer || !HasLeader);
         var isUpToDate = (newer, longer).CompareTo((0, 0)) >= 0;
-        var listens = isOpen && term >= Core.Term;
-        _isAheadOfCandidate |= isOpen && !isUpToDate;
+        var listens = considersRequests && term >= Core.Term;
+        _isAheadOfCandidate |= considersRequests && !isUpToDate;
         var isFree = request.IsPreVote || term > Core.Term || new[] { Core.Vote, Core.Leader }.All(id => id.IsNone || id == candidate);
         var nextTerm = listens && !request.IsPreVote ? term : Core.Term;
         var reply = Send(request).OfType<RequestVoteReply>().SingleOrDefault();

@@ -113,7 +113,7 @@ internal sealed class IndexDisk
             steps.ShouldBeLessThan(50_000, "a sweep must end");
             var choice = (isFinal ? Planner.ChooseRoutine() : Planner.ChooseSweep(out isFinal)).ShouldNotBeNull();
 
-            // An earlier merge could copy a value that the final one drops, which would leave garbage for the next sweep.
+            // A node also moves values in the earlier merges. If the final merge drops such a value, the copy stays until a later sweep.
             Begin(choice, file => isFinal && emptied.Contains(file));
             while (_running is not null) Advance(5000);
         }

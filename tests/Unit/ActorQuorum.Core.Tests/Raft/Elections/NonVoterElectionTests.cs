@@ -7,7 +7,7 @@ using static ActorQuorum.Core.Tests.Harness.Changes;
 namespace ActorQuorum.Core.Tests.Raft.Elections;
 
 /// <summary>
-/// Dissertation §4.2.2: during a membership change, the others may need the vote of a member that is no voter according to its own log. If
+/// Dissertation §4.2.2: during a membership change, candidates may need the vote of a member whose own log lists it as a non-voter. If
 /// that log is ahead of theirs, they cannot get the vote, so the member must campaign itself.
 /// </summary>
 [Trait("Row", "CO-3")]
@@ -25,10 +25,10 @@ public sealed class NonVoterElectionTests
         removed.Receive(removed.Peer(2).AsksPreVote(2, lastIndex: 1, lastTerm: 1));
         cluster.AdvanceToDeadline(removed);
         removed.Role.ShouldBe(Role.PreCandidate);
-        ShouldRecover(cluster, helper: 1, voters: [2]);
+        ShouldRecover(cluster, nonVoter: 1, voters: [2]);
     }
 
-    /// <summary>After its restart, member 4 knows of no commit, and is no voter in its first configuration or in its last.</summary>
+    /// <summary>After its restart, member 4 knows of no commit, and is a voter in neither its first nor its last configuration.</summary>
     [Fact]
     public void A_member_that_was_added_and_removed_since_its_snapshot_completes_its_removal()
     {
@@ -39,7 +39,7 @@ public sealed class NonVoterElectionTests
         ];
         var cluster = Start(log[..^1], log[..^1], log, log);
         cluster[3].IsUp = false;
-        ShouldRecover(cluster, helper: 4, voters: [1, 2, 3]);
+        ShouldRecover(cluster, nonVoter: 4, voters: [1, 2, 3]);
     }
 
     /// <summary>
@@ -52,7 +52,7 @@ public sealed class NonVoterElectionTests
         Entry[] newest = [Config(1, s_withLearner), Logs.CreateEntry(2, 2)];
         var cluster = Start([newest[0], Config(2, Joint([1, 2, 3], [1, 2, 3, 4]))], [newest[0]], newest, newest);
         cluster[3].IsUp = false;
-        ShouldRecover(cluster, helper: 4, voters: [1, 2, 3]);
+        ShouldRecover(cluster, nonVoter: 4, voters: [1, 2, 3]);
     }
 
     [Theory]
@@ -116,13 +116,13 @@ public sealed class NonVoterElectionTests
         return node.RoleChanges.Skip(known).Any(change => change.To == Role.PreCandidate);
     }
 
-    private static void ShouldRecover(CoreCluster cluster, int helper, int[] voters)
+    private static void ShouldRecover(CoreCluster cluster, int nonVoter, int[] voters)
     {
         cluster.Run(TimeSpan.FromSeconds(3));
         var leader = cluster.Nodes.Where(node => node.Role == Role.Leader).ShouldHaveSingleItem();
         GetVoters(leader).ShouldBe(voters);
         leader.Core.Membership.IsVoter(leader.Id).ShouldBeTrue();
         leader.CommitIndex.ShouldBe(leader.Core.Log.LastIndex);
-        cluster[helper].RoleChanges.ShouldContain(change => change.Cause == RoleCause.Detached);
+        cluster[nonVoter].RoleChanges.ShouldContain(change => change.Cause == RoleCause.Detached);
     }
 }
