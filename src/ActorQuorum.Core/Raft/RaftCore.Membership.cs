@@ -223,7 +223,7 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Dissertation §4.2.2: during a change, a non-voter (a learner or a removed member) can still be a voter in a candidate's log. If the
-    /// non-voter's log is newer, it denies the vote, and may be the only node that can win. So the non-voter campaigns without counting its
+    /// non-voter's log is newer, it denies the vote, and may be the only node that can win, so it campaigns without counting its
     /// own vote, and steps down after its first commit. A member whose removal is committed is never needed.
     /// </summary>
     private bool IsNeededAsCandidate => _isAheadOfCandidate && (IsMember(Self) || MembershipIndex > CommitIndex);

@@ -40,7 +40,7 @@ internal sealed record SeededRun(string Kind, string Name, string Property, stri
         ("journal-write-interleavings", 9001), ("journal-write-interleavings", 1090000),
         ("journal-lifecycle-model", 31006), ("journal-lifecycle-model", 31030), ("journal-lifecycle-model", 31051),
         ("clusters", 2256124), ("hosts", 6061), ("hosts", 2395366), ("storm", 2430682), ("cluster-lineage", 920146),
-        ("rollbacks", 9100006),
+        ("rollbacks", 9100006), ("journal-model", 2832264),
     ];
 
     /// <summary>Each kind of run, and the number of its seeds in the standard set.</summary>

@@ -102,6 +102,11 @@ internal sealed class IdRecovery(MultiClusterEventReader reader, IdLocation loca
         // If the ID has moved between clusters, check that no restore has lost the snapshot that replaced its deleted events.
         var loss = await DeleteMarkers.FindMovedLossAsync(location, snapshotAt, actor.SnapshotTopology, cancellationToken).AnyContext();
         if (loss is not null) throw loss;
+
+        // A snapshot whose last writer is unknown fits any history, so check that no erasure has removed the snapshot since it was loaded.
+        if (snapshot is { LastEvent: null or { SequenceNr: > 0, WriterHash: 0 } } && record.Head > 0
+            && !await snapshot.ExistsAsync(location.Id, cancellationToken).AnyContext())
+            throw RecordErrors.Changed();
         if (snapshot?.LastEvent is not { } lastEvent) return;
 
         // The application has switched to a new journal, but has kept its snapshot store.
