@@ -104,8 +104,8 @@ internal sealed class IdRecovery(MultiClusterEventReader reader, IdLocation loca
         if (loss is not null) throw loss;
 
         // A snapshot whose last writer is unknown fits any history, so check that no erasure has removed the snapshot since it was loaded.
-        if (snapshot is { LastEvent: null or { SequenceNr: > 0, WriterHash: 0 } } && record.Head > 0
-            && !await snapshot.ExistsAsync(location.Id, cancellationToken).AnyContext())
+        if (snapshot is { LastEvent: null or { WriterHash: 0 } } && record.Head > 0
+            && !await snapshot.ExistsAsync(location.Id, isUrgent: true, cancellationToken).AnyContext())
             throw RecordErrors.Changed();
         if (snapshot?.LastEvent is not { } lastEvent) return;
 

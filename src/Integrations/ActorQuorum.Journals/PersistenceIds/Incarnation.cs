@@ -132,7 +132,8 @@ internal sealed class Incarnation(string persistenceId)
             return (await CompareAsync(known, topology: null, mayBeContinued: true, cancellationToken).AnyContext()).Limit < 0;
 
         // The actor can replace or delete its snapshot during the read.
-        return Snapshot is { } snapshot && !await snapshot.ExistsAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext()
+        return Snapshot is { } snapshot
+            && !await snapshot.ExistsAsync(KeyName.Of(persistenceId), isUrgent: false, cancellationToken).AnyContext()
             && Snapshot == snapshot;
     }
 

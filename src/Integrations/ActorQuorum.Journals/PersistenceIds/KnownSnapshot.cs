@@ -34,16 +34,16 @@ internal sealed record KnownSnapshot(
     /// <summary>Throws if the snapshot's key was deleted or created again.</summary>
     public async Task RequireAsync(KeyName id, CancellationToken cancellationToken)
     {
-        if (!await ExistsAsync(id, cancellationToken).AnyContext()) throw RecordErrors.LostSnapshot(SequenceNr);
+        if (!await ExistsAsync(id, isUrgent: false, cancellationToken).AnyContext()) throw RecordErrors.LostSnapshot(SequenceNr);
     }
 
-    public async Task<bool> ExistsAsync(KeyName id, CancellationToken cancellationToken)
+    public async Task<bool> ExistsAsync(KeyName id, bool isUrgent, CancellationToken cancellationToken)
     {
         var request = new RangeRequest { Key = Router.Keys.Snapshot(id, SequenceNr), KeysOnly = true };
         var found = await Router.RunAsync(
             async topology =>
             {
-                var reads = await topology.Clusters[ClusterIndex].OpenReadsAsync(topology, isUrgent: false, cancellationToken).AnyContext();
+                var reads = await topology.Clusters[ClusterIndex].OpenReadsAsync(topology, isUrgent, cancellationToken).AnyContext();
                 return (await reads.Reader.RangeAsync(request, cancellationToken).AnyContext()).Response;
             },
             cancellationToken).AnyContext();

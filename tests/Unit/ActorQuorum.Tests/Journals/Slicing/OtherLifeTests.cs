@@ -1,3 +1,4 @@
+using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Snapshots;
@@ -29,6 +30,25 @@ public sealed class OtherLifeTests : ActorsFixture
         var recovering = await LoadAndReplaceAsync();
 
         (await FailAsync(IdRecovery.BeginAsync(Connect().Journal, recovering, default))).ShouldContain("does not match the journal");
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    [InlineData(0, true)]
+    public async Task A_snapshot_without_a_writer_is_used_only_until_its_ID_is_erased(int sequenceNr, bool namesLastEvent)
+    {
+        await PersistAsync(1, 2);
+        var snapshot = new SnapshotManifest(DateTime.UnixEpoch, new(0, "", sequenceNr == 0 ? [] : BitConverter.GetBytes(1)))
+        {
+            LastEvent = namesLastEvent ? new(sequenceNr, WriterHash: 0) : null, Journal = Keys[0].Prefix,
+        };
+        await new SnapshotSaver(Connect().Snapshots).SaveAsync(Id, sequenceNr, snapshot, actor: null, default);
+        (await RecoverAsync()).ShouldBe([1, 2]);
+        var recovering = await LoadAndReplaceAsync();
+
+        (await FailAsync(IdRecovery.BeginAsync(Connect().Journal, recovering, default))).ShouldContain("Try again");
+        (await RecoverAsync()).ShouldBe([8, 9]);
     }
 
     [Fact]
