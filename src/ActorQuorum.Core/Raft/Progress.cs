@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft.Copies;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
@@ -50,6 +51,9 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     /// <summary>Whether the follower reports that it counts for quorums.</summary>
     public bool CanVote { get; set; }
+
+    /// <summary>Null unless the follower reports that it runs on a copied data directory.</summary>
+    public FollowerCopy? Copy { get; set; }
 
     /// <summary>The last index that is durable on the follower and matches this log.</summary>
     public long MatchIndex { get; private set; }
@@ -132,7 +136,12 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     {
         var isFirstReply = Incarnation == 0;
         Incarnation = incarnation;
-        if (isFirstReply) return;
+        if (!isFirstReply) Forget(lastIndex);
+    }
+
+    /// <summary>Discards what the follower has acknowledged, and probes it from the end of the leader's log.</summary>
+    public void Forget(long lastIndex)
+    {
         CanVote = false;
         MatchIndex = SentCommitIndex = 0;
         NextIndex = lastIndex + 1;

@@ -24,7 +24,7 @@ internal sealed partial class RaftCore
     private void AdvanceCommit()
     {
         if (Role != Role.Leader) return;
-        var index = Membership.GetQuorumIndex(GetMatchIndex);
+        var index = Math.Max(Membership.GetQuorumIndex(GetMatchIndex), GetIndexOfAllVoters());
         if (index <= CommitIndex || _log.TermAt(index) != Term) return;
         Commit(index);
         _slowDiskDetector.OnCommitted(index, _now);
@@ -49,12 +49,12 @@ internal sealed partial class RaftCore
     private Func<MemberId, long> GetMatchIndex => field ??= FindMatchIndex;
 
     /// <summary>
-    /// Returns a member's match index, or zero if it does not count for quorums because the cluster has not recorded its data directory
-    /// yet. For the leader itself, only durable entries count.
+    /// Returns a member's match index, or zero if it does not count for quorums because its data directory is a copy or is not
+    /// recorded yet. For the leader itself, only durable entries count.
     /// </summary>
     private long FindMatchIndex(MemberId id)
     {
-        if (id == Self) return _log.DurableIndex;
+        if (id == Self) return _directory.IsUnconfirmedCopy ? 0 : _log.DurableIndex;
         return FindCounted(id)?.MatchIndex ?? 0;
     }
 

@@ -7,7 +7,7 @@ namespace ActorQuorum.Core.Raft;
 // beyond the paper. (1) A vote counts only if it comes from the data directory (the "incarnation") that the log records for the voter, so
 // that a member that lost its disk cannot vote twice. (2) A member may run on a "copy" of its data directory, such as a volume snapshot,
 // that lacks entries which the member acknowledged. A majority that needs the vote of a copy is normally not enough, unless an operator has
-// confirmed the copy. RaftCore.Identity.cs and RaftCore.Trouble.cs have the details.
+// confirmed the copy. RaftCore.Identity.cs and RaftCore.Copies.cs have the details.
 internal sealed partial class RaftCore
 {
     private readonly SortedDictionary<MemberId, bool> _votes = [];
@@ -25,7 +25,7 @@ internal sealed partial class RaftCore
         ChangeRole(Role.PreCandidate, RoleCause.LeaderSilent, _lastLeader);
         _votes.Clear();
         _votes[Self] = true;
-        if (HasWon()) Campaign(RoleCause.PreVotesWon, isTransfer: false);
+        if (HasWon() && !DependsOnCopy()) Campaign(RoleCause.PreVotesWon, isTransfer: false);
         else RequestVotes(isPreVote: true, isTransfer: false);
     }
 
@@ -48,6 +48,7 @@ internal sealed partial class RaftCore
         // beyond them. It is null in a normal election.
         var fence = isTransfer ? null : FindRollbackFence();
         ChangeState(_state with { Term = fence?.GetNextTerm(Term) ?? Term + 1, Vote = Self });
+        if (IsCopy && IsSoleVoter) Branch = new(_log.LastIndex, _log.LastTerm, Term);
         ChangeRole(Role.Candidate, cause, _lastLeader, supporters);
         _votes.Clear();
         ResetElectionDeadline();
@@ -56,9 +57,14 @@ internal sealed partial class RaftCore
 
     private void RequestVotes(bool isPreVote, bool isTransfer)
     {
-        foreach (var other in OtherVoters())
+        foreach (var other in isPreVote && IsSoleVoterOnCopy ? Others() : OtherVoters())
+        {
             Send(new RequestVote(
-                _options.Group, Self, other, Term, _options.Incarnation, _log.LastIndex, _log.LastTerm, isPreVote, isTransfer));
+                _options.Group, Self, other, Term, _options.Incarnation, _log.LastIndex, _log.LastTerm, isPreVote, isTransfer)
+            {
+                CopyId = _directory.CopyId,
+            });
+        }
     }
 
     private void OnRequestVote(RequestVote request)
@@ -70,12 +76,14 @@ internal sealed partial class RaftCore
         }
 
         _isAheadOfCandidate |= !_log.IsUpToDate(request.LastLogIndex, request.LastLogTerm);
+        if (IsCopy && !IsMember(request.From) && _log.IsUpToDate(request.LastLogIndex - 1, request.LastLogTerm))
+            _directory.MarkOutdated(Membership);
         if (request.IsPreVote)
         {
-            // A pre-vote is not binding, so neither the term nor the vote changes.
+            // A pre-vote is not binding, so neither the term nor the vote changes. A copy also asks learners that cannot vote yet.
             SendVoteReply(
                 request,
-                CanVote && request.Term >= Term && !UsesOldIncarnation(request)
+                (CanVote || request.CopyId != 0) && request.Term >= Term && !UsesOldIncarnation(request)
                     && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm));
             return;
         }
@@ -113,6 +121,8 @@ internal sealed partial class RaftCore
         {
             IsCopy = RunsOnUnconfirmedCopy(Self),
             IsConfirmedCopy = IsCopy && _options.IsCopyConfirmed,
+            CopyId = _directory.CopyId,
+            RequestCopyId = request.CopyId,
         });
 
     private void OnRequestVoteReply(RequestVoteReply reply)
@@ -129,10 +139,14 @@ internal sealed partial class RaftCore
         var expectedRole = reply.IsPreVote ? Role.PreCandidate : Role.Candidate;
         if (Role != expectedRole || reply.RequestTerm != Term) return;
 
-        // Count a reply only if it comes from the data directory recorded in the log. Otherwise a wiped member could vote twice.
-        if (reply.Incarnation != Membership.GetIncarnation(reply.From)) return;
+        // A copy may have forgotten that it has campaigned in this term before. With a late reply from that time, it could lead the term
+        // twice.
+        if (_directory.IsUnconfirmedCopy && reply.RequestCopyId != _directory.CopyId) return;
+
+        // Count a voter's reply only if it comes from the data directory recorded in the log. Otherwise a wiped member could vote twice.
+        if (Membership.IsVoter(reply.From) && reply.Incarnation != Membership.GetIncarnation(reply.From)) return;
         _votes[reply.From] = reply.IsGranted;
-        if (reply.IsCopy || reply.IsConfirmedCopy) _copies[reply.From] = reply.IsConfirmedCopy;
+        if (reply.IsCopy || reply.IsConfirmedCopy) _copies[reply.From] = reply;
         else _copies.Remove(reply.From);
         CountVotes();
     }
@@ -164,6 +178,8 @@ internal sealed partial class RaftCore
     }
 
     private bool HasWon() => Membership.IsQuorum(HasGranted);
+
+    private bool HasGranted(MemberId id) => _votes.GetValueOrDefault(id);
 
     private ImmutableArray<MemberId> Supporters() => [.. _votes.Where(vote => vote.Value).Select(vote => vote.Key)];
 
@@ -198,6 +214,7 @@ internal sealed partial class RaftCore
             AllowVoteByBinding();
         }
 
+        if (IsCopy && !IsMember(leader)) _directory.MarkOutdated(Membership);
         _lastLeader = leader;
         _leaderLastHeard = _now;
         _isAheadOfCandidate = false;
@@ -207,6 +224,7 @@ internal sealed partial class RaftCore
 
     private void BecomeLeader()
     {
+        Invariant.Check(CanVote && Vote == Self, $"{Self} won term {Term} without having voted for itself");
         var supporters = Supporters();
         Leader = Self;
         _isAheadOfCandidate = false;

@@ -23,6 +23,7 @@ internal sealed partial class RaftCore
     private void StartLeadership()
     {
         UpdateFollowers();
+        TrackCopiesThatVoted();
         _round = 0;
         _leaderSince = _now;
         _transferTo = MemberId.None;
@@ -55,6 +56,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private Entry AppendOwn(EntryKind kind, ReadOnlyMemory<byte> payload)
     {
+        Invariant.Check(Role == Role.Leader, $"{Self} appends an entry in term {Term}, although it is not the leader");
         var entry = new Entry(_log.LastIndex + 1, Term, kind, payload);
         _log.Append(entry);
         _memberships.Appended(entry);
@@ -98,6 +100,7 @@ internal sealed partial class RaftCore
             CommitTerm = commitIndex >= _log.BaseIndex ? _log.TermAt(commitIndex) : 0,
             KnownIncarnation = Math.Max(follower.Incarnation, Membership.GetIncarnation(follower.Id)),
             Priority = _options.Priority,
+            CaughtUpCopyId = follower.Copy is { } copy && !IsCatchingUpOnCopy(follower) ? copy.Id : 0,
         });
     }
 
@@ -135,13 +138,14 @@ internal sealed partial class RaftCore
         Send(new HeartbeatReply(_options.Group, Self, heartbeat.From, Term, _options.Incarnation, round, CanVote && !_hasLostEntries)
         {
             Session = heartbeat.Session,
+            CopyId = _directory.CopyId,
             HealthIssue = HealthIssue,
             Candidacy = _candidacy.Describe(heartbeat, IsFitToLead, isSlow: SlowDisk is not null, _now),
         });
 
     private void OnHeartbeatReply(HeartbeatReply reply)
     {
-        if (AcceptReply(reply, reply.CanVote, reply.Session) is not { } follower) return;
+        if (AcceptReply(reply, reply.CanVote, reply.Session, reply.CopyId) is not { } follower) return;
         follower.LastReply = reply;
         follower.ConfirmRound(reply.Round);
         ConfirmReads();
@@ -152,7 +156,7 @@ internal sealed partial class RaftCore
     /// Records a reply and returns the sender's progress. Returns null if this node is no longer the leader, or if the reply is stale: it
     /// comes from an earlier term, from the sender's previous data directory, or from before the sender was removed and added again.
     /// </summary>
-    private Progress? AcceptReply(RaftMessage reply, bool canVote, long session)
+    private Progress? AcceptReply(RaftMessage reply, bool canVote, long session, ulong copyId)
     {
         if (reply.Term > Term)
         {
@@ -166,6 +170,7 @@ internal sealed partial class RaftCore
         var follower = FindProgress(reply.From);
         if (follower is null || reply.Incarnation < follower.Incarnation || session != follower.Session) return null;
         if (reply.Incarnation > follower.Incarnation) follower.ResetIncarnation(reply.Incarnation, _log.LastIndex);
+        TrackCopy(follower, copyId);
         follower.CanVote = canVote;
         follower.LastHeard = _now;
 
@@ -193,7 +198,8 @@ internal sealed partial class RaftCore
     {
         if (_now < _quorumDeadline) return;
         _quorumDeadline = _now + _options.ElectionTimeout / 4;
-        if (!HasHealthyMajority(Membership)) BecomeFollower(Term, MemberId.None, RoleCause.QuorumLost, MemberId.None);
+        if (HasHealthyMajority(Membership) || AreAllVotersReachable()) return;
+        BecomeFollower(Term, MemberId.None, RoleCause.QuorumLost, MemberId.None);
     }
 
     /// <summary>
@@ -204,12 +210,14 @@ internal sealed partial class RaftCore
         FindCounted(id) is { } follower && now - follower.LastHeard < _options.ElectionTimeout
         && follower.HasCaughtUp(_log.LastIndex, now, _options.ElectionTimeout));
 
+    /// <summary>Whether a follower's replies count for a quorum.</summary>
+    public bool CountsForQuorum(Progress follower) => IsProven(follower) && !IsCatchingUpOnCopy(follower);
+
     /// <summary>
-    /// Whether a follower's replies count for a quorum. They do only if a log entry records its current data directory and the follower
-    /// knows that this entry is committed. A follower therefore never helps commit the entry that gives it a vote.
+    /// Whether a log entry records the follower's current data directory, and the follower knows that this entry is committed. A follower
+    /// therefore never helps commit the entry that gives it a vote.
     /// </summary>
-    public bool CountsForQuorum(Progress follower) =>
-        follower.CanVote && follower.Incarnation == Membership.GetIncarnation(follower.Id);
+    private bool IsProven(Progress follower) => follower.CanVote && follower.Incarnation == Membership.GetIncarnation(follower.Id);
 
     /// <summary>Returns a follower's progress, or null unless the follower counts toward a quorum.</summary>
     private Progress? FindCounted(MemberId id) => FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower : null;

@@ -103,9 +103,14 @@ internal sealed partial class RaftCore
 
     private void AppendConfiguration(Membership membership)
     {
+        Invariant.Check(
+            MembershipIndex <= CommitIndex, $"a configuration is appended although the one at entry {MembershipIndex} is not committed");
         var complete = membership.Select(member => member with { Contact = member.Contact.Or(ContactFromFile(member.Id)) });
         AppendOwn(EntryKind.Configuration, complete.Encode());
         UpdateFollowers();
+
+        // The replies that the leader already has may be a quorum now, and a sole voter gets no further reply.
+        ConfirmReads();
     }
 
     /// <summary>Returns a member's name and addresses from the node's configuration file.</summary>
@@ -210,7 +215,7 @@ internal sealed partial class RaftCore
     /// Whether a quorum of the new configuration is reachable and able to vote. Otherwise the cluster could never leave joint consensus.
     /// </summary>
     private bool HasHealthyMajority(Membership next) =>
-        next.IsQuorum(id => id == Self || (FindCounted(id) is { } follower && IsReachable(follower)));
+        next.IsQuorum(id => id == Self ? !_directory.IsUnconfirmedCopy : FindCounted(id) is { } follower && IsReachable(follower));
 
     private bool IsReachable(Progress follower) => _now - follower.LastHeard < _options.ElectionTimeout;
 

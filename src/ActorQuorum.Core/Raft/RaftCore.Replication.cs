@@ -169,6 +169,7 @@ internal sealed partial class RaftCore
             _options.Group, Self, append.From, Term, _options.Incarnation, false, append.PreviousIndex, hint, _log.TermAt(hint), CanVote)
         {
             Session = append.Session,
+            CopyId = _directory.CopyId,
         });
     }
 
@@ -188,6 +189,7 @@ internal sealed partial class RaftCore
                 _options.Group, Self, _acknowledgeTo, Term, _options.Incarnation, true, _verifiedIndex, 0, 0, CanVote)
             {
                 Session = _session,
+                CopyId = _directory.CopyId,
                 DeclinesCommitNotice = !NeedsCommitNotice,
             };
             if (reply.DeclinesCommitNotice) _declinedIndex = _verifiedIndex;
@@ -200,7 +202,7 @@ internal sealed partial class RaftCore
 
     private void OnAppendEntriesReply(AppendEntriesReply reply)
     {
-        if (AcceptReply(reply, reply.CanVote, reply.Session) is not { } follower) return;
+        if (AcceptReply(reply, reply.CanVote, reply.Session, reply.CopyId) is not { } follower) return;
         if (reply.IsSuccess)
         {
             Invariant.Check(
@@ -227,6 +229,9 @@ internal sealed partial class RaftCore
         if (isStale) return;
         var possibleMatch = _log.LastPossibleMatch(rejection.HintIndex, rejection.HintTerm);
         follower.BackOff(Math.Min(rejection.MatchIndex, possibleMatch + 1));
+
+        // A follower that rejects an entry which it has acknowledged would reject the same probe again, so wait for a heartbeat.
+        follower.IsProbeInFlight = rejection.MatchIndex <= follower.MatchIndex;
     }
 
     /// <summary>

@@ -27,8 +27,7 @@ internal sealed partial class RaftCore
     private bool WasRecentlyPaused => _now < _graceEnd || _now - _lastTick > PauseTolerance;
 
     /// <summary>
-    /// Checks all deadlines. In any role, a member also checks whether its copied data directory has caught up (<see cref="ConfirmCopy"/>),
-    /// and keeps announcing its data directory until the cluster has recorded ("bound") it.
+    /// Checks all deadlines. In any role, a member also keeps announcing its data directory until the cluster has recorded ("bound") it.
     /// </summary>
     private void OnTick()
     {
@@ -46,7 +45,6 @@ internal sealed partial class RaftCore
             OnElectionDeadline();
         }
 
-        ConfirmCopy();
         if ((!CanVote || IsUnbound) && _now >= _introductionDeadline) Introduce();
     }
 
@@ -93,6 +91,13 @@ internal sealed partial class RaftCore
 
     private void OnElectionDeadline()
     {
+        if (IsSoleVoterOnCopy && _now < _directory.Listen(_now))
+        {
+            _electionDeadline = _directory.Listen(_now);
+            ForgetLeader();
+            return;
+        }
+
         ResetElectionDeadline();
 
         // Vote requests are not sent until the new term is durable. Starting another election before then would only burden a slow disk.

@@ -76,6 +76,9 @@ internal sealed partial class RaftCore
     private void OnTimeoutNow(TimeoutNow timeout)
     {
         if (timeout.Term != Term || timeout.From != Leader || Role != Role.Follower || !CanVote || !CanCampaign) return;
+
+        // A copy needs the pre-vote to learn of terms that it has forgotten.
+        if (_directory.IsUnconfirmedCopy) return;
         _votes.Clear();
         Campaign(RoleCause.HandedOver, isTransfer: true);
     }

@@ -54,7 +54,8 @@ internal sealed partial class RaftCore
         _catchUp = new(options.CatchUpRateBytes);
         _log = new(durable.Entries, durable.Base);
         _state = durable.State;
-        IsCopy = options.IsCopy;
+        _directory = new(options);
+        Branch = options.Branch;
         _now = _lastTick = now;
         _memberships = new(_state.Founding.IsEmpty ? Membership.Unbound(options.Members) : new(_state.Founding));
         _seedIndex = durable.Snapshot.IsSeed ? durable.Snapshot.Index : 0;
@@ -143,6 +144,7 @@ internal sealed partial class RaftCore
     public Effects EndTurn()
     {
         AdvanceCommit();
+        ConfirmCopy();
         AdvanceMembership();
         BeginReadRound();
 
@@ -249,6 +251,8 @@ internal sealed partial class RaftCore
     /// </summary>
     private void OnPersisted(Persisted persisted)
     {
+        Invariant.Check(
+            persisted.Sequence <= _persistSequence, $"write {persisted.Sequence} is durable, but only {_persistSequence} were requested");
         _durableSequence = Math.Max(_durableSequence, persisted.Sequence);
         _diskLastHeard = _now;
         if (Role == Role.Leader && WasRecentlyPaused) _slowDiskDetector.Restart();

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core.Raft.Copies;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
 
@@ -33,10 +34,22 @@ internal sealed record RaftOptions
     public bool IsCopy { get; init; }
 
     /// <summary>
-    /// Whether the operator allows the vote of this copied directory to complete a majority, accepting that entries may be lost. The
+    /// Whether the operator allows this copied directory to complete a quorum, accepting that entries may be lost. The
     /// elected leader still skips terms and revisions (<see cref="RollbackFence"/>).
     /// </summary>
     public bool IsCopyConfirmed { get; init; }
+
+    /// <summary>A number above zero that differs at each start on a copied data directory.</summary>
+    public ulong CopyId { get; init; } = 1;
+
+    /// <summary>
+    /// How long a copy that is its own only voter waits for other members after its first election deadline. It exceeds the time after
+    /// which they try to connect again.
+    /// </summary>
+    public TimeSpan CopyListenTime { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>The last <see cref="RaftCore.Branch"/> that the node has stored, or null.</summary>
+    public HistoryBranch? Branch { get; init; }
 
     /// <summary>Whether the members bootstrap from a backup or an etcd snapshot, whose original cluster may have continued.</summary>
     public bool IsSeededFromBackup { get; init; }

@@ -52,6 +52,8 @@ internal sealed class ElectionActor(
         host, replica.View, replica.Options, replica.PermanentStop, replica.Problems, core);
     private readonly ForkGuard _forks = new(
         replica.View, replica.Options, replica.Snapshots, replica.Revisions, replica.PermanentStop, replica.Logger, core);
+    private readonly MissedHistoryGuard _missedHistory = new(
+        replica.View, replica.Options.DataDirectory, replica.BranchFile, replica.PermanentStop, replica.Logger, core);
     private readonly ReplicationLagMonitor _lag = new(replica.View, replica.Problems);
     private readonly FollowerDiskSpaceGuard _diskSpaceGuard = new(
         host, replica.View, replica.Options, replica.Health, replica.ElectionStatus, replica.Disk, replica.Peers, replica.Problems,
@@ -96,7 +98,10 @@ internal sealed class ElectionActor(
         switch (message)
         {
             case Received received: OnReceived(received); break;
-            case FromForeignNode foreign: _foreignClusters.OnRejected(foreign); break;
+            case FromForeignNode foreign:
+                _missedHistory.OnRejected(foreign);
+                _foreignClusters.OnRejected(foreign);
+                break;
             case ElectionWork(var messages):
                 foreach (var each in messages)
                 {
@@ -146,6 +151,7 @@ internal sealed class ElectionActor(
         _messageLogger.Sent(effects);
         _diskSpaceGuard.EndTurn(status.LastIndex);
         _forks.EndTurn(effects);
+        _missedHistory.EndTurn();
 
         // The leader writes to disk in parallel with its followers. Only messages that depend on the write wait for it.
         foreach (var message in effects.Messages) Send(message);
@@ -192,6 +198,7 @@ internal sealed class ElectionActor(
         }
 
         _messageLogger.Received(input.Message);
+        _missedHistory.OnAccepted(input.Message);
         _foreignClusters.OnAccepted(input.Message);
         if (input.Message is HeartbeatReply reply)
         {

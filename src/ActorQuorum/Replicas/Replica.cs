@@ -54,6 +54,8 @@ internal sealed class Replica(
     public PermanentStop PermanentStop =>
         new(Snapshots is { Files: var files } ? new(files, options.DataDirectory, storage.Incarnation) : null);
 
+    public BranchFile? BranchFile => Snapshots is { Files: var files } ? new(files, options.DataDirectory, storage.Incarnation) : null;
+
     /// <summary>Compares this node's revisions with those of other members, to detect a diverged state.</summary>
     public RevisionCheck Revisions { get; } = new(
         storage.Snapshots is { Files: var files } ? new(files, options.DataDirectory, storage.Incarnation) : null,
@@ -144,6 +146,8 @@ internal sealed class Replica(
         IsJoining = identity.IsJoining || storage.IsReset,
         IsCopy = IsCopy,
         IsCopyConfirmed = OriginStamp is { IsCopyConfirmed: true },
+        CopyId = Seed | 1,
+        Branch = BranchFile?.Read(),
         IsSeededFromBackup = storage.Durable.Snapshot.IsSeed,
         RollbackFence = CreateRollbackFence(time),
         Contact = ToContact(identity.Self),

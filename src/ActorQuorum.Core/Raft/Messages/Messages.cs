@@ -22,7 +22,11 @@ internal abstract record RaftMessage(int Group, MemberId From, MemberId To, long
 internal sealed record RequestVote(
     int Group, MemberId From, MemberId To, long Term, ulong Incarnation,
     long LastLogIndex, long LastLogTerm, bool IsPreVote, bool IsTransfer)
-    : RaftMessage(Group, From, To, Term, Incarnation);
+    : RaftMessage(Group, From, To, Term, Incarnation)
+{
+    /// <inheritdoc cref="AppendEntriesReply.CopyId"/>
+    public ulong CopyId { get; init; }
+}
 
 /// <summary>The reply to <see cref="RequestVote"/>. <paramref name="RequestTerm"/> echoes the term of the request.</summary>
 internal sealed record RequestVoteReply(
@@ -38,6 +42,12 @@ internal sealed record RequestVoteReply(
 
     /// <summary>Whether the sender runs on a copied data directory whose vote an operator has allowed to complete a majority.</summary>
     public bool IsConfirmedCopy { get; init; }
+
+    /// <inheritdoc cref="AppendEntriesReply.CopyId"/>
+    public ulong CopyId { get; init; }
+
+    /// <summary>Echoes <see cref="RequestVote.CopyId"/>.</summary>
+    public ulong RequestCopyId { get; init; }
 }
 
 /// <summary>Replicates zero or more consecutive entries that follow <paramref name="PreviousIndex"/> (Raft §5.3).</summary>
@@ -70,6 +80,9 @@ internal sealed record AppendEntriesReply(
 {
     public long Session { get; init; }
 
+    /// <summary>The ID of the sender's start on an unconfirmed copy of its data directory, and otherwise zero.</summary>
+    public ulong CopyId { get; init; }
+
     /// <summary>Whether nobody waits for these entries on the follower, which can therefore learn of their commit later.</summary>
     public bool DeclinesCommitNotice { get; init; }
 }
@@ -99,6 +112,9 @@ internal sealed record Heartbeat(
     /// <summary>The highest incarnation of the follower that the leader knows; zero if unknown.</summary>
     public ulong KnownIncarnation { get; init; }
 
+    /// <summary>The <see cref="HeartbeatReply.CopyId"/> of a follower that has caught up and counts for quorums again, or zero.</summary>
+    public ulong CaughtUpCopyId { get; init; }
+
     /// <summary>The leader's own priority.</summary>
     public int Priority { get; init; } = Candidacy.DefaultPriority;
 
@@ -119,6 +135,9 @@ internal sealed record HeartbeatReply(
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
     public long Session { get; init; }
+
+    /// <inheritdoc cref="AppendEntriesReply.CopyId"/>
+    public ulong CopyId { get; init; }
 
     public MemberHealthIssue HealthIssue { get; init; }
 

@@ -15,6 +15,7 @@ namespace ActorQuorum.Remoting.Encodings;
 // - Trouble: a storage fault that the follower reports.
 // - Candidacy: the follower's suitability as the next leader: its priority, its health (IsFit) and the voters that it reaches.
 // - IsCopy and IsConfirmedCopy: the voter runs on a copied data directory, and an operator has confirmed that copy.
+// - CopyId: identifies the sender's start on an unconfirmed copy. CopyCanVote then replaces CanVote.
 // - Phase and View: the sender's progress in bootstrapping, and the initial members that it has stored.
 //
 // The last argument of ToEnum is the highest valid value.
@@ -27,18 +28,19 @@ internal static partial class MessageEncoding
         {
             HeartbeatReply m => new Wire.HeartbeatReply
             {
-                Group = group, Term = term, Round = (ulong)m.Round, CanVote = m.CanVote, Session = (ulong)m.Session,
+                Group = group, Term = term, Round = (ulong)m.Round, Session = (ulong)m.Session,
+                CanVote = m.CanVote && m.CopyId == 0, CopyCanVote = m.CanVote && m.CopyId != 0, CopyId = m.CopyId,
                 Trouble = (uint)m.HealthIssue, Candidacy = m.Candidacy is { } candidacy ? ToWire(candidacy) : null,
             },
             RequestVote m => new Wire.RequestVote
             {
                 Group = group, Term = term, LastLogIndex = (ulong)m.LastLogIndex, LastLogTerm = (ulong)m.LastLogTerm,
-                IsPreVote = m.IsPreVote, IsTransfer = m.IsTransfer,
+                IsPreVote = m.IsPreVote, IsTransfer = m.IsTransfer, CopyId = m.CopyId,
             },
             RequestVoteReply m => new Wire.RequestVoteReply
             {
                 Group = group, Term = term, RequestTerm = (ulong)m.RequestTerm, IsGranted = m.IsGranted, IsPreVote = m.IsPreVote,
-                IsCopy = m.IsCopy, IsConfirmedCopy = m.IsConfirmedCopy,
+                IsCopy = m.IsCopy, IsConfirmedCopy = m.IsConfirmedCopy, CopyId = m.CopyId, RequestCopyId = m.RequestCopyId,
             },
             TimeoutNow => new Wire.TimeoutNow { Group = group, Term = term },
             Introduction m => ToWire(m),
@@ -63,8 +65,9 @@ internal static partial class MessageEncoding
     };
 
     private static HeartbeatReply FromWire(Wire.HeartbeatReply m, in MessageHeader header) => new(
-        Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.Round), m.CanVote)
+        Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.Round), m.CanVote || m.CopyCanVote)
     {
+        CopyId = m.CopyId,
         Session = Number(m.Session),
         HealthIssue = ToHealthIssue(m.Trouble),
         Candidacy = m.Candidacy is { } candidacy ? FromWire(candidacy) : null,
@@ -84,13 +87,15 @@ internal static partial class MessageEncoding
 
     private static RequestVote FromWire(Wire.RequestVote m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation,
-        Number(m.LastLogIndex), Number(m.LastLogTerm), m.IsPreVote, m.IsTransfer);
+        Number(m.LastLogIndex), Number(m.LastLogTerm), m.IsPreVote, m.IsTransfer) { CopyId = m.CopyId };
 
     private static RequestVoteReply FromWire(Wire.RequestVoteReply m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.RequestTerm), m.IsGranted, m.IsPreVote)
     {
         IsCopy = m.IsCopy,
         IsConfirmedCopy = m.IsConfirmedCopy,
+        CopyId = m.CopyId,
+        RequestCopyId = m.RequestCopyId,
     };
 
     private static TimeoutNow FromWire(Wire.TimeoutNow m, in MessageHeader header) =>

@@ -15,10 +15,12 @@ internal sealed class FollowerModel
 {
     private const int ElectionTime = LoneCore.ElectionTime;
     private const ulong Incarnation = 1000;
+    private const ulong CopyId = 7;
 
     private readonly Random _random;
     private readonly LoneCore _node;
     private readonly int _priority;
+    private readonly bool _isConfirmed;
     private readonly ClusterMember _recorded;
     private readonly Dictionary<MemberId, long> _answeredAt = [];
     private long _heardAt = -ElectionTime;
@@ -28,6 +30,7 @@ internal sealed class FollowerModel
     private long? _outdatedSince;
     private bool _isIgnored;
     private bool _hasLost;
+    private bool _isUnconfirmedCopy;
     private bool _isAheadOfCandidate;
     private SnapshotMetadata? _installing;
 
@@ -39,8 +42,14 @@ internal sealed class FollowerModel
         var founders = CoreCluster.View(3);
         var members = new Membership(founders).Select(member => member.Id == _recorded.Id ? _recorded : member);
         var state = new HardState(2, MemberId.None, Proven: _recorded.Incarnation >= Incarnation, founders);
+        var isCopy = random.OneIn(2);
+        _isConfirmed = isCopy && random.OneIn(2);
+        _isUnconfirmedCopy = isCopy && !_isConfirmed;
         _node = new(
-            LoneCore.CreateOptions(random, 3) with { Priority = _priority, IsCopy = random.OneIn(2) },
+            LoneCore.CreateOptions(random, 3) with
+            {
+                Priority = _priority, IsCopy = isCopy, IsCopyConfirmed = _isConfirmed, CopyId = CopyId,
+            },
             new(state, Logs.Of(1, 1, 2, 2)) { Snapshot = new(1, 1, members, founders) });
     }
 
@@ -76,7 +85,7 @@ internal sealed class FollowerModel
             case 8: OfferSnapshot(term); break;
             case 9: Append(term); break;
             case 10:
-                var (before, isObeyed) = (Core.Term, CanLead && term == Core.Term && other == Core.Leader);
+                var (before, isObeyed) = (Core.Term, CanLead && !_isUnconfirmedCopy && term == Core.Term && other == Core.Leader);
                 Send(new TimeoutNow(0, other, Core.Self, term, 1));
                 Check.Equal(isObeyed ? before + 1 : before, Core.Term, _node);
                 break;
@@ -121,7 +130,9 @@ internal sealed class FollowerModel
             : MemberHealthIssue.None;
         Check.Equal(trouble, Core.HealthIssue, _node);
         Check.Equal(_recorded.Incarnation >= Incarnation, Core.CanVote, _node);
-        Check.Equal(Core.CanVote && trouble == MemberHealthIssue.None && _checkedTerm == Core.Term, Core.CanWitness, _node);
+        var isTrusted = Core.CanVote && !_isUnconfirmedCopy && trouble == MemberHealthIssue.None;
+        Check.Equal(isTrusted && _checkedTerm == Core.Term, Core.CanWitness, _node);
+        if (!_isConfirmed) Check.Equal(_isUnconfirmedCopy, Core.IsCopy, _node);
         Check.Equal(HasLeader && _heardAt - _outdatedSince >= 4 * ElectionTime, Core.NeedsNewDirectory, _node);
     }
 
@@ -131,6 +142,7 @@ internal sealed class FollowerModel
         var beat = new Heartbeat(0, GetLeader(term), Core.Self, term, 1, Core.Log.LastIndex + (isAhead ? 1 : 0), Round: 5)
         {
             Founding = PickFounding(), Priority = _random.Next(3), Session = _random.Next(9),
+            CaughtUpCopyId = _random.OneIn(20) ? CopyId : _random.Pick(0ul, CopyId + 1),
             CommitTerm = isOtherTerm ? 99 : _random.Pick(0, Core.Log.LastTerm),
             KnownIncarnation = _isIgnored != _random.OneIn(12) ? Incarnation + 1 : _random.Pick(0ul, Incarnation),
         };
@@ -144,9 +156,12 @@ internal sealed class FollowerModel
         {
             HearLeader();
             (_checkedTerm, _isIgnored) = (term, beat.KnownIncarnation > Incarnation);
-            if (Core.CanVote && !_isIgnored) _hasLost |= isAhead || isOtherTerm;
-            if (!continues || !(_hasLost || _isIgnored)) _outdatedSince = null;
-            if (_hasLost || _isIgnored) _outdatedSince ??= Now;
+            _isUnconfirmedCopy &= beat.CaughtUpCopyId != CopyId;
+            var lacksEntry = Core.CanVote && !_isIgnored && (isAhead || isOtherTerm);
+            _hasLost |= lacksEntry && !_isUnconfirmedCopy;
+            var isOutdated = lacksEntry || _hasLost || _isIgnored;
+            if (!continues || !isOutdated) _outdatedSince = null;
+            if (isOutdated) _outdatedSince ??= Now;
         }
 
         var isProbeDue = !isStale && _priority > beat.Priority && Now - _probedAt >= ElectionTime / 3;
@@ -155,6 +170,7 @@ internal sealed class FollowerModel
         CheckTrouble();
         Check.Equal((isStale ? 0 : beat.Round), reply.Round);
         Check.Equal(beat.Session, reply.Session);
+        Check.Equal(_isUnconfirmedCopy ? CopyId : 0, reply.CopyId);
         Check.Equal(Core.HealthIssue, reply.HealthIssue);
         Check.Equal(Core.CanVote && !_hasLost, reply.CanVote, _node);
         Check.Equal(_priority == 1 && beat.Priority == 1, reply.Candidacy is null, _node);
@@ -218,7 +234,8 @@ internal sealed class FollowerModel
         Check.Equal(nextTerm, Core.Term, _node);
         if (reply is not { IsGranted: true, IsPreVote: false }) return;
         Check.Equal(candidate, Core.Vote);
-        Check.Equal(Core.IsCopy, reply.IsCopy);
+        Check.Equal(_isUnconfirmedCopy, reply.IsCopy);
+        Check.Equal(_isConfirmed && Core.IsCopy, reply.IsConfirmedCopy);
         _quietSince = Now;
     }
 

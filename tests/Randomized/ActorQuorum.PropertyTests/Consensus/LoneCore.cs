@@ -93,7 +93,10 @@ internal sealed class LoneCore
     }
 
     public RequestVoteReply CreateVote(Voter voter) =>
-        new(0, voter.Id, Core.Self, Core.Term, voter.Incarnation, Core.Term, IsGranted: true, Core.Role == Role.PreCandidate);
+        new(0, voter.Id, Core.Self, Core.Term, voter.Incarnation, Core.Term, IsGranted: true, Core.Role == Role.PreCandidate)
+        {
+            RequestCopyId = Core.IsCopy ? 1ul : 0,
+        };
 
     /// <summary>The node's log and its history of elections have each new role and leader.</summary>
     private void CheckRoleChanges(Effects effects)

@@ -79,6 +79,13 @@ public class MessageEncodingTests
         Encode(new Consensus(
             new RequestVoteReply(0, Header.From, Header.To, 3, Header.Incarnation, 3, true, false) { IsConfirmedCopy = true }))
             .ShouldEndWith(" 100318032001" + "3801");
+
+        // An unconfirmed copy does not set can_vote, so that a leader without copy_id does not count its replies.
+        Encode(new Consensus(new HeartbeatReply(0, Header.From, Header.To, 3, Header.Incarnation, 1, CanVote: true) { CopyId = 5 }))
+            .ShouldBe("HR 10031801" + "410500000000000000" + "4801");
+        Encode(new Consensus(
+            new AppendEntriesReply(0, Header.From, Header.To, 3, Header.Incarnation, true, 9, 0, 0, CanVote: true) { CopyId = 5 }))
+            .ShouldBe("AR 100318012009" + "510500000000000000" + "5801");
         Encode(new Forward(7, RequestKind.Query, new byte[] { 1, 2 }, TimeSpan.FromTicks(5))).ShouldBe("FW 080710011A0201022005");
         Encode(new ForwardReply(7, null, QuorumError.Refused, "no")).ShouldBe("FR 0807181322026E6F");
         Encode(new Ballot(new Goodbye(Header.From, Header.To, new VotingEpoch(new FormationId(1, 2), 3), true, 4)))

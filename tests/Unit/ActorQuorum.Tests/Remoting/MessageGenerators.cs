@@ -42,31 +42,31 @@ internal static class MessageGenerators
 
     public static Gen<PeerMessage> Any { get; } = Gen.OneOf(
         Raft(from h in Head from a in Number from b in Number from p in Flag from t in Flag
-             select new RequestVote(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b, p, t)),
+             select new RequestVote(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b, p, t) { CopyId = (ulong)a }),
         Raft(from h in Head from a in Number from g in Flag from p in Flag
              select new RequestVoteReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, g, p)
              {
-                 IsCopy = a % 3 == 1, IsConfirmedCopy = a % 3 == 2,
+                 IsCopy = a % 3 == 1, IsConfirmedCopy = a % 3 == 2, CopyId = (ulong)a, RequestCopyId = (ulong)a / 2,
              }),
         Raft(Appends),
         Raft(from h in Head from s in Flag from a in Number from b in Number from c in Number from p in Flag from n in Number
              from d in Flag
              select new AppendEntriesReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, s, a, b, c, p)
              {
-                 Session = n, DeclinesCommitNotice = d,
+                 Session = n, DeclinesCommitNotice = d, CopyId = (ulong)c,
              }),
         Raft(from h in Head from a in Number from b in Number from n in Number from f in Founding
              from p in Gen.Elements(0, 1, 100)
              select new Heartbeat(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b)
              {
-                 Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f, Priority = p,
+                 Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f, Priority = p, CaughtUpCopyId = f,
                  Applied = b == 0 ? null : new(n, b) { Term = a },
              }),
         Raft(from h in Head from a in Number from p in Flag from n in Number from t in Gen.Elements(Enum.GetValues<MemberHealthIssue>())
              from c in Gen.Elements<Candidacy?>(null, new(0, false, []), new(100, true, [Header.To, new(ulong.MaxValue)]))
              select new HeartbeatReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, p)
              {
-                 Session = n, HealthIssue = t, Candidacy = c,
+                 Session = n, HealthIssue = t, Candidacy = c, CopyId = (ulong)a,
              }),
         Raft(from h in Head select new TimeoutNow(h.Group, Header.From, Header.To, h.Term, Header.Incarnation)),
         Raft(Introductions),
