@@ -6,11 +6,12 @@ Set-Location "$PSScriptRoot/../.."
 
 $aq = 'src/ActorQuorum.Cli/bin/Debug/net11.0/aq.dll'
 $searches = 'tests/Randomized/ActorQuorum.PropertyTests/bin/Debug/net11.0/ActorQuorum.PropertyTests.dll'
+$explorer = 'tests/Randomized/ActorQuorum.Explorer/bin/Debug/net11.0/ActorQuorum.Explorer.dll'
 $now = [DateTimeOffset]::UtcNow.ToUnixTimeSeconds()
 $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
 $seeds = '\d+ of \d+ seeds \(\S+\)( under pressure)?|\d+ (faults|full stores|retried writes|values repaired|masterships)'
-$raftBugs = 'ElectionBugs|ReplicationBugs|MembershipBugs|ReadBugs|SnapshotBugs|StorageBugs|ControlTests'
+$raftBugs = 'ElectionBugs|ReplicationBugs|MembershipBugs|ReadBugs|SnapshotBugs|StorageBugs|ExplorerBugs|ControlTests'
 
 # Arguments such as seed=7 are the options of some suites. With a number of seeds, the time of `pressure` has no default limit.
 $options = @{}
@@ -55,6 +56,8 @@ $proofs = [ordered]@{
     etcd     = ('test', 'tests/EndToEnd/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'IndexFileCallsTests',
         '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
     fresh    = ($searches, 'new', ($options['seed'] ?? $now)), '^\d+ of \d+ seeds.*'
+    explore  = ($explorer, 'long', $firstSeed), '^\d+ of \d+ searches.*'
+    someexplore = ($explorer, 'short', $firstSeed), '^\d+ of \d+ searches.*'
     raft     = ($aq, 'simulate', '--seeds', (Get-Seeds 500)), $seeds
     journal  = ($aq, 'simulate', '--runs', 'journal', '--seeds', (Get-Seeds 300)), '\d+ of \d+ seeds \(\S+\)|\d+ (moves|erasures|restores)'
     sick     = ($aq, 'simulate', '--runs', 'sick', '--seeds', (Get-Seeds 300)), '\d+ of \d+ seeds \(\S+\)|\d+ x \w+'
@@ -76,7 +79,7 @@ $proofs = [ordered]@{
 }
 
 $names = @($args | Where-Object { $_ -ne 'no-build' -and $_ -notlike '*=*' })
-if (-not $names) { $names = @($proofs.Keys | Where-Object { $_ -notin 'fresh', 'raftbugs', 'somebugs' }) }
+if (-not $names) { $names = @($proofs.Keys | Where-Object { $_ -notin 'fresh', 'raftbugs', 'somebugs', 'someexplore' }) }
 foreach ($name in $names) {
     if (-not $proofs.Contains($name)) { throw "There is no proof '$name'. Use $($proofs.Keys -join ', ')." }
 }

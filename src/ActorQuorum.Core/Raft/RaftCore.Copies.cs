@@ -16,6 +16,9 @@ internal sealed partial class RaftCore
     /// <inheritdoc cref="OwnDirectory.IsCopy"/>
     public bool IsCopy => _directory.IsCopy;
 
+    /// <summary>Whether this member runs on a copy, and knows that the cluster has members which the copy lacks.</summary>
+    public bool IsOutdatedCopy => IsCopy && _directory.IsOutdated(Membership);
+
     /// <summary>
     /// Where this member last elected itself on a copy, or null. The node must store a new value before it persists the turn's effects.
     /// </summary>
@@ -45,7 +48,7 @@ internal sealed partial class RaftCore
     {
         if (!IsCopy && _copies.Count == 0) return false;
         if (Membership.IsQuorum(id => HasGranted(id) && !RunsOnUnconfirmedCopy(id))) return false;
-        if (Role == Role.PreCandidate && IsSoleVoterOnCopy) return _directory.IsOutdated(Membership) || !Others().All(HasGranted);
+        if (Role == Role.PreCandidate && IsSoleVoterOnCopy) return IsOutdatedCopy || !Others().All(HasGranted);
         return !OtherVoters().All(HasGranted);
     }
 

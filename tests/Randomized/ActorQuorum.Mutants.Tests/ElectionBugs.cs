@@ -47,7 +47,7 @@ public sealed class ElectionBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Core, "if (IsStateDurable) {", "if (IsStateDurable || Role == Role.Candidate) {")),
         new("member votes although it may have lost its state",
             new Edit(Elections, "CanVote && request.Term == Term", "request.Term == Term"),
-            new Edit(Elections, "SendVoteReply(request, CanVote && request.Term >= Term", "SendVoteReply(request, request.Term >= Term")),
+            new Edit(Elections, "(CanVote || request.CopyId != 0) && request.Term >= Term", "request.Term >= Term")),
         new("wiped follower's match index kept",
             new Edit("src/ActorQuorum.Core/Raft/Progress.cs",
                 "MatchIndex = SentCommitIndex = 0; NextIndex = lastIndex + 1;",

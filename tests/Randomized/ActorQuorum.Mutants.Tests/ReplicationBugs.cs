@@ -16,7 +16,7 @@ public sealed class ReplicationBugs(ITestOutputHelper output) : KnownBugs(output
     [
         new("old-term entry committed by counting",
             new Edit(Commitment, "index <= CommitIndex || _log.TermAt(index) != Term", "index <= CommitIndex")),
-        new("leader counts itself before its fsync", new Edit(Commitment, "return _log.DurableIndex;", "return _log.LastIndex;")),
+        new("leader counts itself before its fsync", new Edit(Commitment, "0 : _log.DurableIndex;", "0 : _log.LastIndex;")),
         new("acknowledgement before fsync",
             new Edit(Replication,
                 "if (_verifiedIndex <= _log.DurableIndex) Send(reply); else SendOnceDurable(reply);",

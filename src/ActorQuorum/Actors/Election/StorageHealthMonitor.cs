@@ -66,7 +66,7 @@ internal sealed class StorageHealthMonitor(
             // Renew on the thread pool, because the actor must not wait for the disk.
             _stamping = Task.Run(RenewStamp);
         }
-        else if (!stamp.IsCopyConfirmed && core.Membership.Members.Length > 1
+        else if (!stamp.IsCopyConfirmed && (core.Membership.Members.Length > 1 || core.IsOutdatedCopy)
             && problems.Find(ProblemKind.CopiedDirectory) is null)
         {
             var description =

@@ -45,8 +45,6 @@ internal sealed class CoreCluster
     /// <summary>Called when a node has installed a snapshot, before its core is notified.</summary>
     public Action<CoreNode>? OnInstalled { get; set; }
 
-    public Action<CoreNode, Entry>? OnApplied { get; set; }
-
     public static MemberId Id(int number) => new((ulong)number);
 
     public static ulong GetIncarnation(int number) => (ulong)number * 1000;

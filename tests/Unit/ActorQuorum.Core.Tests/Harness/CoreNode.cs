@@ -113,12 +113,7 @@ internal sealed class CoreNode
         foreach (var to in effects.SnapshotRequests)
             _cluster.Transfers.Add(new(this, to, Term, Snapshot, [.. Applied.Take((int)Snapshot.Index)]));
         if (effects.InstallSnapshot is { } metadata) Installing = _incomingTransfer! with { Metadata = metadata };
-        foreach (var entry in effects.Apply)
-        {
-            _cluster.OnApplied?.Invoke(this, entry);
-            Applied.Add(entry);
-        }
-
+        Applied.AddRange(effects.Apply);
         if (!effects.Apply.IsEmpty) _lastApplyIndex = effects.Apply[^1].Index;
         Core.BeginTurn();
         _cluster.TurnEnded(this);

@@ -5,7 +5,7 @@ using static ActorQuorum.Core.Tests.Harness.Changes;
 
 namespace ActorQuorum.Core.Tests.Properties;
 
-/// <summary>Schedules seldom give the members very different logs. These elections begin with any logs that Raft permits.</summary>
+/// <summary>Short runs seldom give the members very different logs. These elections begin with any logs that Raft permits.</summary>
 public sealed class ElectionModelTests
 {
     private const int NodeCount = 5;
@@ -30,7 +30,7 @@ public sealed class ElectionModelTests
 
             var present = cluster.Nodes.Except(absent).ToList();
             var mayElect = absent.Count == 0 || IsMajority(present.Except(copies));
-            if (!mayElect || copies.Count == 0) present.Exists(node => node.Role == Role.Leader).ShouldBe(mayElect);
+            present.Exists(node => node.Role == Role.Leader).ShouldBe(mayElect);
             if (present.Find(node => node.Role == Role.Leader) is { } winner)
             {
                 IsMajority(present.Where(node => Rank(node).CompareTo(Rank(winner)) <= 0)).ShouldBeTrue();
