@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
 
@@ -47,7 +48,9 @@ internal sealed record Requests
         foreach (var done in effects.ChangesDone)
         {
             Close(node, done.RequestId);
-            if (done.Membership.IsJoint || !done.Membership.Encode().SequenceEqual(history.Membership.Encode()))
+            var encoded = done.Membership.Encode();
+            var own = history.Committed.Take((int)node.Core.CommitIndex).Last(entry => entry.Kind == EntryKind.Configuration);
+            if (done.Membership.IsJoint || !own.Payload.Span.SequenceEqual(encoded))
                 throw new ViolationException("ChangeIsCommitted", $"{node.Number} reports a change that is not committed");
         }
 

@@ -102,7 +102,12 @@ internal sealed class World
     {
         Edit(number).Now += Shape.TickTime;
         Turn(number, Core.Raft.Messages.Tick.Instance);
-        if (this[number] is { IsStopped: false, Core.NeedsNewDirectory: true }) Wipe(number, isJoining: true);
+        if (this[number] is not { IsStopped: false, Core.NeedsNewDirectory: true } node) return;
+
+        // Every restore is detected here, and a detected copy can catch up.
+        if (node.Core.KnownIncarnation <= node.Disk.Incarnation)
+            throw new ViolationException("DirectoryIsKept", $"{number} discards a directory that the cluster has not replaced");
+        Wipe(number, isJoining: true);
     }
 
     public void TakeSnapshot(int number)

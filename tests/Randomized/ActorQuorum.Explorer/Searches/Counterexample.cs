@@ -18,7 +18,7 @@ internal sealed record Counterexample(Trace Trace, Exception Error)
             previous = best.Trace.Steps.Length;
             best = best.Try(best.Trace with { Steps = MergeRuns(best.Trace.Steps) }) ?? best;
             for (var piece = Math.Max(1, previous / 2); piece > 0; piece /= 2)
-                for (var at = best.Trace.Steps.Length - piece; at >= 0; at -= piece)
+                for (var at = best.Trace.Steps.Length - piece; at >= 0; at = Math.Min(at, best.Trace.Steps.Length) - piece)
                     best = best.Try(best.Trace with { Steps = best.Trace.Steps.RemoveRange(at, piece) }) ?? best;
             for (var at = 0; at < best.Trace.Steps.Length; at++)
                 if (best.Trace.Steps[at].Kind is StepKind.Run or StepKind.Deliver or StepKind.Batch)
@@ -53,6 +53,11 @@ internal sealed record Counterexample(Trace Trace, Exception Error)
         {
             trace.Replay();
             return null;
+        }
+        catch (ImpossibleStepException impossible)
+        {
+            // The step depended on one that was removed.
+            return Try(trace with { Steps = trace.Steps.RemoveAt(impossible.Position) });
         }
         catch (Exception error)
         {

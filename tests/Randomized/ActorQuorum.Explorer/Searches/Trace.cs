@@ -22,14 +22,14 @@ internal sealed record Trace(Shape Shape, ImmutableArray<Step> Steps)
             [.. parts[1].Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(Step.Parse)]);
     }
 
-    /// <summary>Takes the steps that are possible, with the safety checks, and returns the last state.</summary>
+    /// <summary>Takes the steps with the safety checks, and returns the last state.</summary>
+    /// <exception cref="ImpossibleStepException">The trace does not fit today's core, so it would no longer test what it did.</exception>
     public World Follow(Action<Step, World>? onStep = null)
     {
         var world = new World(Shape);
-        foreach (var step in Steps)
+        foreach (var (position, step) in Steps.Index())
         {
-            if (world.History.IsRolledBack) break;
-            if (!Choices.IsPossible(world, step)) continue;
+            if (world.History.IsRolledBack || !Choices.IsPossible(world, step)) throw new ImpossibleStepException(position, step);
             world = Transitions.After(world, step);
             onStep?.Invoke(step, world);
         }
@@ -43,4 +43,9 @@ internal sealed record Trace(Shape Shape, ImmutableArray<Step> Steps)
 
     public override string ToString() =>
         $"{Shape.Voters}+{Shape.Spares}{(Shape.Tuning == Tuning.None ? "" : $" {Shape.Tuning}")}: {string.Join("; ", Steps)}";
+}
+
+internal sealed class ImpossibleStepException(int position, Step step) : Exception($"Step {position + 1}, `{step}`, is not possible.")
+{
+    public int Position => position;
 }

@@ -61,7 +61,6 @@ internal static class Choices
             select new Step(kind, leader.Number, set.Digits);
     }
 
-    /// <summary>Whether a step of a trace can be taken. A step can become impossible when an earlier one is removed.</summary>
     public static bool IsPossible(World world, Step step) =>
         step.Kind is StepKind.Run or StepKind.Wait || List(world, step.Kind).Contains(step);
 }

@@ -7,7 +7,8 @@ namespace ActorQuorum.Core.Tests.Properties;
 /// <summary>What the explorer's results rest on. Its searches run in <c>build.ps1 prove explore</c>.</summary>
 public sealed class ExplorerTests
 {
-    private const string Busy = "3+1 SmallAppends, LateReports: wait 9; write 1; add 1 4; run 5; snapshot 1; timeout 2; read 1; run 3";
+    private const string Busy =
+        "3+1 SmallAppends, LateReports: wait 3; timeout 1; run; write 1; add 1 4; run 5; snapshot 1; timeout 2; read 1; run 3";
 
     [Theory]
     [Trait("Kind", "search")]
@@ -59,7 +60,7 @@ public sealed class ExplorerTests
     public void The_first_states_of_the_searches_have_the_members_that_their_traces_add()
     {
         Describe("1+2: wait 9; add 1 23; wait 4").ShouldBe("123 of 123");
-        Describe("3+1: wait 9; learner 1 4; wait 3").ShouldBe("123 of 1234");
+        Describe("3+1: wait 3; timeout 1; run; learner 1 4; wait 3").ShouldBe("123 of 1234");
 
         static string Describe(string trace)
         {
