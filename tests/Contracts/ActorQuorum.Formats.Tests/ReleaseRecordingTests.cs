@@ -11,11 +11,14 @@ public static class ReleaseRecordingTests
 {
     public static TheoryData<string> Releases => [.. Example.Releases];
 
-    /// <summary>Checks the journal and the projection, and that they and the processor continue from their stored state.</summary>
+    /// <summary>Checks the journal and the projections, and that they and the processor continue from their stored state.</summary>
     private static async Task ShouldRunApplicationAsync(Example example, QuorumNode node)
     {
         foreach (var expected in example.JournalResults)
-            $"{expected with { Lines = await JournalSteps.RunAsync(node.Store, expected.Question) }}".ShouldBe($"{expected}");
+        {
+            var lines = await JournalSteps.RunAsync(node.Store, expected.Question, example.Root);
+            $"{expected with { Lines = lines }}".ShouldBe($"{expected}");
+        }
 
         // The recorded commands have added 35 before the snapshot, and 35 after it.
         $"{await node.EnqueueAsync(Counter.Processor, "1")}".ShouldBe("71");
@@ -41,7 +44,7 @@ public static class ReleaseRecordingTests
     public sealed class LostMember
     {
         /// <summary>The feature level of the oldest release that can run beside today's code.</summary>
-        private const int LowestServedLevel = 11;
+        private const int LowestServedLevel = 12;
 
         [Theory]
         [MemberData(nameof(Releases), MemberType = typeof(ReleaseRecordingTests))]

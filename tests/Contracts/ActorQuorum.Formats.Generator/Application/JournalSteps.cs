@@ -14,7 +14,7 @@ namespace ActorQuorum.Formats.Generator.Application;
 
 /// <summary>
 /// Writes and reads the journal of a recording, with a new actor system for each step. The recordings contain the lines that
-/// <see cref="Read"/>, <see cref="Continue"/> and <see cref="Project"/> returned, so those steps must not change.
+/// every step except <see cref="Write"/> returned, so those steps must not change.
 /// </summary>
 internal sealed class JournalSteps(ActorSystem system, CancellationToken timeout)
 {
@@ -30,6 +30,9 @@ internal sealed class JournalSteps(ActorSystem system, CancellationToken timeout
     /// <summary>Runs the projection until it has caught up, and returns its read model.</summary>
     public const string Project = "projection";
 
+    /// <summary>Runs the <see cref="SqlProjection"/> until it has caught up, and returns its read model.</summary>
+    public const string ProjectToSql = "sql-projection";
+
     private const string Deposits = "deposits";
     private const string Batches = "größe";
 
@@ -42,14 +45,17 @@ internal sealed class JournalSteps(ActorSystem system, CancellationToken timeout
 
     private QuorumReadJournal Queries => system.ReadJournalFor<QuorumReadJournal>(QuorumReadJournal.Identifier);
 
-    public static async Task<List<string>> RunAsync(QuorumStore store, string step)
+    /// <summary>Runs one step. The database of the SQL projection is in <paramref name="folder"/>.</summary>
+    public static async Task<List<string>> RunAsync(QuorumStore store, string step, string folder)
     {
+        var sql = new SqlProjection(folder);
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddAkka("recording", akka =>
         {
             akka.WithQuorum(store).WithQuorumPersistence().AddHocon(Settings, HoconAddMode.Prepend);
             if (step == Project) SequenceProjection.AddTo(akka, Deposits);
+            if (step == ProjectToSql) sql.AddTo(akka, Deposits);
         });
         using var host = builder.Build();
         await host.StartAsync(timeout.Token);
@@ -63,6 +69,7 @@ internal sealed class JournalSteps(ActorSystem system, CancellationToken timeout
                 Continue => await steps.ContinueAsync(),
                 Project => await SequenceProjection.CatchUpAsync(
                     store, await steps.ToListAsync(steps.Queries.CurrentEventsByTag(Deposits, Offset.NoOffset())), timeout.Token),
+                ProjectToSql => await sql.CatchUpAsync(steps.Queries, s_ids, timeout.Token),
                 _ => throw new ArgumentException($"There is no step \"{step}\".", nameof(step)),
             };
         }

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.Formats.Generator.Application;
 
 /// <summary>
-/// The application that fills the recording of a release with what only a library can store: processor commands, a journal and a
-/// projection. The generator compiles this folder against the libraries of the release, so the folder may use only the public API.
+/// The application that fills the recording of a release with what only a library can store: processor commands, a journal and its
+/// projections. The generator compiles this folder against the libraries of the release, so the folder may use only the public API.
 /// The tests run the same code with today's libraries.
 /// </summary>
 internal static class ReleaseApplication
@@ -41,6 +41,6 @@ internal static class ReleaseApplication
     private static async Task RunClientAsync(string step, string endpoint, string password, string outputFile)
     {
         using var client = new QuorumClient(new QuorumClientOptions { Endpoints = [endpoint], User = "root", Password = password });
-        await File.WriteAllLinesAsync(outputFile, await JournalSteps.RunAsync(client.Store, step));
+        await File.WriteAllLinesAsync(outputFile, await JournalSteps.RunAsync(client.Store, step, Environment.CurrentDirectory));
     }
 }

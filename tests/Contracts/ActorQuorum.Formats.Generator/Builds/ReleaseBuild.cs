@@ -6,6 +6,8 @@ namespace ActorQuorum.Formats.Generator.Builds;
 /// <param name="checkout">The sources of the release, with Release builds of the command-line program and of the sample Bank.</param>
 internal sealed class ReleaseBuild(string checkout) : IDisposable
 {
+    private const string PackageVersions = "Directory.Packages.props";
+
     private readonly string _folder = Directory.CreateTempSubdirectory("actorquorum-application-").FullName;
 
     public Build Aq => new(Path.Combine(CliOutput, "aq.dll"));
@@ -30,9 +32,11 @@ internal sealed class ReleaseBuild(string checkout) : IDisposable
               <ItemGroup>
                 <Compile Include="{sources}" />
                 <Reference Include="{string.Join(';', libraries)}" />
+                <PackageReference Include="Microsoft.Data.Sqlite" />
               </ItemGroup>
             </Project>
             """);
+        File.Copy(Path.Combine(checkout, PackageVersions), Path.Combine(_folder, PackageVersions));
         await File.WriteAllTextAsync(
             Path.Combine(_folder, "Program.cs"), "await ActorQuorum.Formats.Generator.Application.ReleaseApplication.RunAsync(args);");
         var result = await CliWrap.Cli.Wrap("dotnet").WithArguments(["build", _folder, "-o", Path.Combine(_folder, "bin"), "-v", "q"])

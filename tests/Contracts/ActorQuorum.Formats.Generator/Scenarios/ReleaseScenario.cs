@@ -38,7 +38,8 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
         await scenario.WriteSnapshotsAsync();
         var expected = await scenario.WriteLogTailsAsync();
         expected += await scenario.BackUpAndContinueAsync(expected);
-        examples.Add(name, expected, scenario._archive, [.. s_members.Select(node => $"n{node}.conf"), "backup.snap", "data"]);
+        var configs = s_members.Select(node => $"n{node}.conf");
+        examples.Add(name, expected, scenario._archive, [.. configs, "backup.snap", "data", SqlProjection.DatabaseFile]);
     }
 
     private async Task WriteSnapshotsAsync()
@@ -67,7 +68,7 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
         var index = await workspace.GetLastIndexAsync(1);
         await WriteAsync(round: 2);
 
-        // The projection has not handled these events and deletes when the cluster stops.
+        // The projections have not handled these events and deletes when the cluster stops.
         await RunStepAsync(JournalSteps.Write);
         await WaitForAgreementAsync();
         var expected = await AskAsync(1);
@@ -93,7 +94,7 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
             await aq.WaitForSuccessAsync();
         if (await AskAsync(1) != expected) throw new InvalidOperationException("The content has changed with the restart.");
 
-        string[] steps = [JournalSteps.Read, JournalSteps.Continue, JournalSteps.Project];
+        string[] steps = [JournalSteps.Read, JournalSteps.Continue, JournalSteps.Project, JournalSteps.ProjectToSql];
         var results = new StringBuilder();
         foreach (var step in steps) results.Append(Transcript.QuestionPrefix).Append(step).Append('\n').Append(await RunStepAsync(step));
         return results.ToString();
@@ -118,6 +119,7 @@ internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
 
         await RunStepAsync(JournalSteps.Write);
         await RunStepAsync(JournalSteps.Project);
+        await RunStepAsync(JournalSteps.ProjectToSql);
     }
 
     private async Task StartAsync(string settings)

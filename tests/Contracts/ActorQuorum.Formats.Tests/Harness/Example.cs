@@ -84,7 +84,8 @@ internal sealed record Answer(string Question, IReadOnlyList<string> Lines)
     public bool IsHistory => Question is "history" or Transcript.OtherHistory;
 
     /// <summary>Whether an application gave this answer, and not a node.</summary>
-    public bool IsJournalStep => Question is JournalSteps.Read or JournalSteps.Continue or JournalSteps.Project;
+    public bool IsJournalStep =>
+        Question is JournalSteps.Read or JournalSteps.Continue or JournalSteps.Project or JournalSteps.ProjectToSql;
 
     public override string ToString() => string.Concat(Lines.Prepend(Transcript.QuestionPrefix + Question).Select(line => line + '\n'));
 }
