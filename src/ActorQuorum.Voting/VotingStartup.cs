@@ -107,7 +107,7 @@ internal static class VotingStartup
 
     /// <summary>
     /// Converts a node's start time to the lowest epoch that it claims: the tenths of a second since 2025. That count rises faster than
-    /// elections can follow each other. Until 2038, it also stays below 2^32, the largest step that nodes of the previous release accept.
+    /// elections can follow each other.
     /// </summary>
     public static long GetFirstCounter(long birthMs) => Math.Clamp((birthMs - EpochOriginMs) / 100, 0, VotingOptions.MaxFirstCounter);
 

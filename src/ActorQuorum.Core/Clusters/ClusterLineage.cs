@@ -23,7 +23,10 @@ namespace ActorQuorum.Core.Clusters;
 /// <param name="IsFork">Whether the cluster is meant to run beside the other clusters of its origin.</param>
 internal sealed record ClusterLineage(ClusterFingerprint Cluster, ClusterFingerprint Origin, long CreatedAtMs, ulong Branch, bool IsFork)
 {
-    /// <summary>Clients and members of the previous release recognize a fork only by these last 24 bits of its ID.</summary>
+    /// <summary>
+    /// The last 24 bits of a fork's ID. A restore for all members derives the ID from the backup, so only these bits keep a drill and a
+    /// replacement from having the same ID.
+    /// </summary>
     private const ulong ForkIdSuffix = 0x00_5010;
     private const ulong ForkIdMask = 0xFF_FFFF;
 

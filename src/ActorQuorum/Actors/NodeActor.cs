@@ -36,7 +36,10 @@ internal sealed class NodeActor : TurnActor
         : base(host, replica.Options.Limits.TurnMessages)
     {
         _pending = pending;
-        BackgroundTaskContext context = new(replica.View, () => host.Now, DispatchTaskWork) { Clock = host.Time };
+        BackgroundTaskContext context = new(replica.View, () => host.Now, DispatchTaskWork)
+        {
+            Clock = host.Time, PreviousLevel = replica.Store.Commands.PreviousLevel,
+        };
         _taskContext = context;
         SpaceAlarms space = new(
             context, replica.Options.Log, replica.Health, replica.Disk, replica.Peers, replica.Problems, replica.StorageLogger);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Views;
 
@@ -37,6 +38,9 @@ internal sealed class BackgroundTaskContext(ReplicaView replica, Func<TimeSpan> 
 
     /// <summary>The wall clock. Use it only for what must outlast the process.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
+
+    /// <summary>The lowest feature level at which this release serves.</summary>
+    public int PreviousLevel { get; init; } = FeatureLevel.Previous;
 
     public PublishedState State => replica.State;
 

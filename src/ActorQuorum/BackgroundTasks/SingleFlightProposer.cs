@@ -1,5 +1,3 @@
-using ActorQuorum.Platform;
-
 namespace ActorQuorum.BackgroundTasks;
 
 /// <summary>
@@ -12,7 +10,7 @@ internal sealed class SingleFlightProposer(BackgroundTaskContext context)
     private long _sentInTerm;
 
     /// <summary>Whether this node leads a serving cluster, has applied its log, and has no such command in flight.</summary>
-    public bool IsReady => context.IsCaughtUp && context.State.View.Level >= FeatureLevel.Previous && _sentInTerm != context.Core.Term;
+    public bool IsReady => context.IsCaughtUp && context.State.View.Level >= context.PreviousLevel && _sentInTerm != context.Core.Term;
 
     public void Send(ReadOnlyMemory<byte> command, Action? onRejected = null)
     {

@@ -81,11 +81,8 @@ internal static class FeatureLevel
     /// </summary>
     public const int JournalLosses = 12;
 
-    /// <summary>The first level at which <c>HashKV</c> is a CRC-32C, as in etcd, instead of the start of a SHA-256 hash.</summary>
-    public const int KeyChecksums = 12;
-
     /// <summary>The highest level of the previous release, which is the only one that may run beside this release.</summary>
-    public const int Previous = 11;
+    public const int Previous = 12;
 
     /// <summary>The highest level that this release supports.</summary>
     public const int Current = 12;

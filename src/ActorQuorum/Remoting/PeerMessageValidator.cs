@@ -92,16 +92,16 @@ internal static class PeerMessageValidator
         if (header.ProtocolVersion is < PeerProtocol.Oldest or > PeerProtocol.Newest)
         {
             return new(PeerRejectionKind.ProtocolVersion,
-                $"{NameOf(self)} reads versions {PeerProtocol.Oldest} to {PeerProtocol.Newest} of the peer protocol, "
+                $"{NameOf(self)} uses version {PeerProtocol.Newest} of the peer protocol, "
                 + $"but {NameOf(header)} uses version {header.ProtocolVersion}. "
                 + $"Upgrade {(header.ProtocolVersion > PeerProtocol.Newest ? NameOf(self) : "that node")}.");
         }
 
-        if (header.SupportedLevel < FeatureLevel.Previous)
+        if (header.SupportedLevel < self.PreviousLevel)
         {
             return new(PeerRejectionKind.FeatureLevel,
                 $"{NameOf(header)} runs a release that is too old to run beside {NameOf(self)}: it supports only feature level "
-                + $"{header.SupportedLevel}, and needs {FeatureLevel.Previous}. Stop all members, and start them all with the newer "
+                + $"{header.SupportedLevel}, and needs {self.PreviousLevel}. Stop all members, and start them all with the newer "
                 + "release (docs/operate/upgrade.md).");
         }
 

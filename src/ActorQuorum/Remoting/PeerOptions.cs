@@ -45,6 +45,9 @@ internal sealed record PeerOptions
     /// <summary>The highest feature level that this node supports.</summary>
     public int SupportedLevel { get; init; } = FeatureLevel.Current;
 
+    /// <summary>The feature level that a peer must support in any cluster.</summary>
+    public int PreviousLevel { get; init; } = FeatureLevel.Previous;
+
     public bool TakesBackups { get; init; }
 
     /// <summary>

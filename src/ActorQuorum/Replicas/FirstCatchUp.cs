@@ -1,4 +1,3 @@
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Replicas;
@@ -17,7 +16,8 @@ namespace ActorQuorum.Replicas;
 /// </list>
 /// </remarks>
 /// <param name="recoveredIndex">The last index of the log at the start.</param>
-internal sealed class FirstCatchUp(long recoveredIndex)
+/// <param name="minLevel">The lowest feature level at which this release serves.</param>
+internal sealed class FirstCatchUp(long recoveredIndex, int minLevel)
 {
     private long _firstLeaderTerm;
     private long _firstCommitIndex;
@@ -39,7 +39,7 @@ internal sealed class FirstCatchUp(long recoveredIndex)
         // The leader may have truncated entries that were never committed.
         var ownLogEnd = Math.Min(recoveredIndex, core.LastIndex);
         if (leaderTerm > 0 && state.AppliedTerm >= leaderTerm && state.AppliedIndex >= ownLogEnd
-            && state.AppliedIndex >= Volatile.Read(ref _firstCommitIndex) && state.View.Level >= FeatureLevel.Previous)
+            && state.AppliedIndex >= Volatile.Read(ref _firstCommitIndex) && state.View.Level >= minLevel)
             _isComplete = true;
     }
 }

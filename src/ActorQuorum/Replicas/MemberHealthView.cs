@@ -1,6 +1,6 @@
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Replicas;
 
@@ -13,7 +13,7 @@ namespace ActorQuorum.Replicas;
 /// It judges itself by the same reports, so that all members come to the same conclusion.
 /// </remarks>
 internal sealed class MemberHealthView(
-    ReplicaView replica, IPeers peers, ProblemRegistry problems, DiskSpaceAccount? diskSpace, int ownLevel)
+    ReplicaView replica, IPeers peers, ProblemRegistry problems, DiskSpaceAccount? diskSpace, CommandSet commands)
 {
     /// <summary>The first reason for which this node should be drained, or null.</summary>
     public ProblemKind? DrainCause => problems.DrainCause?.Kind;
@@ -22,14 +22,17 @@ internal sealed class MemberHealthView(
     public bool MissesChanges => problems.All.Any(problem => problem.Kind.MakesStale());
 
     /// <summary>Returns the highest feature level that a member supports, or null if the member is not connected.</summary>
-    public int? GetSupportedLevel(MemberId member) => member == replica.Self ? ownLevel : peers.GetSupportedLevel(member);
+    public int? GetSupportedLevel(MemberId member) => member == replica.Self ? commands.SupportedLevel : peers.GetSupportedLevel(member);
+
+    /// <summary>Whether another member runs a release before the previous one, whose messages this node rejects.</summary>
+    public bool IsOutdated(MemberId member) => member != replica.Self && GetSupportedLevel(member) < commands.PreviousLevel;
 
     /// <summary>
     /// Whether a member is this node, or is connected and has sent a message. A connection alone proves nothing, because the other side may
     /// reject every message.
     /// </summary>
     public bool Reaches(MemberId member) =>
-        member == replica.Self || (peers.GetConnectionStatus(member).IsConnected && GetSupportedLevel(member) >= FeatureLevel.Previous);
+        member == replica.Self || (peers.GetConnectionStatus(member).IsConnected && GetSupportedLevel(member) >= commands.PreviousLevel);
 
     /// <summary>
     /// Whether a member is reachable, supports the cluster's feature level, and reports no problem that makes it unhealthy or not ready.

@@ -47,7 +47,7 @@ internal sealed class Replica(
 
     public ProblemRegistry Problems { get; } = new(identity.Self, getLogger("ActorQuorum.Node"));
 
-    public MemberHealthView Health => field ??= new(View, peers, Problems, Disk, store.Commands.SupportedLevel);
+    public MemberHealthView Health => field ??= new(View, peers, Problems, Disk, store.Commands);
 
     public RemovalMarker? RemovalMarker => FindRemovalMarker(options, storage);
 
@@ -113,7 +113,7 @@ internal sealed class Replica(
 
     public RecentDurations RecentFlushes => field ??= new(Metrics.FsyncSeconds);
 
-    public FirstCatchUp CatchUp { get; } = new(storage.RecoveredIndex);
+    public FirstCatchUp CatchUp { get; } = new(storage.RecoveredIndex, store.Commands.PreviousLevel);
 
     public ILogger Logger { get; } = getLogger("ActorQuorum.Node");
 

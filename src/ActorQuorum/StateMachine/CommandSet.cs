@@ -47,6 +47,9 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.Outcomes] = FeatureLevel.Outcomes,
     }.ToFrozenDictionary());
 
+    /// <summary>The highest level of the release before this one, which is the lowest level at which this release serves.</summary>
+    public int PreviousLevel { get; init; } = FeatureLevel.Previous;
+
     /// <summary>
     /// Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>. A command with a header for deduplicating retries
     /// (its envelope) needs at least the level of write sessions.

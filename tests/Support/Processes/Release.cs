@@ -13,7 +13,7 @@ internal sealed record Release(string Commit, int Level)
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> s_builds = new();
 
     /// <summary>The only release that may run beside this one. tests/FormatExamples has the data of the others.</summary>
-    public static Release Last { get; } = new("ed832f23", Level: 11);
+    public static Release Last { get; } = new("eda0df81", Level: 12);
 
     /// <summary>Writes the given files and directories of this release, or all of them, into <paramref name="folder"/>.</summary>
     public async Task ExtractAsync(string folder, params IEnumerable<string> paths)

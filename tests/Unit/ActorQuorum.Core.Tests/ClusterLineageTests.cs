@@ -52,7 +52,7 @@ public sealed class ClusterLineageTests
         ClusterLineage.Of(new(9, 5), s_clusters["recovered"]).ShouldBe(ClusterLineage.Of(new(9, 5), recorded: null));
 
     [Fact]
-    public void The_previous_release_recognizes_the_ID_of_a_fork() => s_clusters.Values
+    public void Only_the_ID_of_a_fork_has_the_suffix() => s_clusters.Values
         .ShouldAllBe(lineage => lineage.IsFork == ((lineage.Cluster.Id & 0xFF_FFFF) == 0x5010));
 
     [Fact]

@@ -42,7 +42,7 @@ internal sealed class ClockAndVersionMonitor(
         if (context.Now < _nextCheck && problems.Find(ProblemKind.UpgradeUnfinished) is null) return;
         _nextCheck = context.Now + s_period;
         problems.SetOrClear(ProblemKind.ClocksDiffer, DescribeClockSkew(), ClockRemedy);
-        if (context.Replica.Members.FirstOrDefault(member => IsOutdated(member.Id)) is { } outdated)
+        if (context.Replica.Members.FirstOrDefault(member => health.IsOutdated(member.Id)) is { } outdated)
         {
             problems.Set(new(
                 ProblemKind.UpgradeUnfinished, $"{outdated.Name} runs a release that is too old to run beside {context.Name}.",
@@ -54,8 +54,6 @@ internal sealed class ClockAndVersionMonitor(
             ProblemKind.UpgradeUnfinished, DescribeUnfinishedUpgrade(),
             "Finish the upgrade (docs/operate/upgrade.md). The feature level rises when all members run the new release.");
     }
-
-    private bool IsOutdated(MemberId member) => member != context.Self && health.GetSupportedLevel(member) < FeatureLevel.Previous;
 
     private string? DescribeClockSkew()
     {

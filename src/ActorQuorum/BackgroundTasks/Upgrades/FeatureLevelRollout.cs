@@ -25,27 +25,33 @@ internal sealed class FeatureLevelRollout(
 {
     private static readonly Hold s_awaitsFirstRaise = new(QuorumError.NoLeader, null, CanWait: true);
 
+    /// <summary>
+    /// A leader of this release raises a low level at once. A leader that takes longer runs the previous release, which reaches its own
+    /// highest level only while all members are up.
+    /// </summary>
+    private static readonly TimeSpan s_firstRaiseTimeout = TimeSpan.FromSeconds(3);
+
     private readonly HashSet<MemberId> _loggedAsOlder = [];
     private (long Term, int Level) _proposed;
     private int _loggedLevel = FeatureLevel.Initial;
     private long _warnedInTerm;
+    private TimeSpan? _waitingSince;
 
     private int Level => context.State.View.Level;
 
     /// <summary>Whether the cluster has reached the highest level of this release. If so, nothing is left to do.</summary>
     private bool IsComplete => Level >= commands.SupportedLevel;
 
-    /// <summary>
-    /// Whether this follower has applied all that its leader has committed, and that leader runs the previous release, which raises the
-    /// level only while all members are up.
-    /// </summary>
-    private bool IsCurrentWithOlderLeader => health.GetSupportedLevel(context.Core.Leader) < commands.SupportedLevel
+    /// <summary>Whether this node follows a leader, and has applied all that the leader has committed.</summary>
+    private bool IsCurrentFollower => !context.IsLeading && !context.Core.Leader.IsNone
         && context.State.AppliedTerm == context.Core.Term && context.State.AppliedIndex >= context.Replica.Core.CommitIndex;
 
     public void Tick()
     {
         if (Level > _loggedLevel) logger.LogInformation("{Node} uses feature level {Level}", context.Name, _loggedLevel = Level);
-        if (Level < FeatureLevel.Previous && _warnedInTerm != context.Core.Term && IsCurrentWithOlderLeader) WarnOfLowLevel();
+        var isWaitingForLeader = !IsComplete && Level < commands.PreviousLevel && IsCurrentFollower;
+        _waitingSince = isWaitingForLeader ? _waitingSince ?? context.Now : null;
+        if (context.Now - _waitingSince > s_firstRaiseTimeout && _warnedInTerm != context.Core.Term) WarnOfLowLevel();
         Raise();
     }
 
@@ -66,7 +72,7 @@ internal sealed class FeatureLevelRollout(
 
         // A command that discards lost values (corrupt on every member) cannot wait, because a lost value can block the replay.
         var isCommand = request.Kind == RequestKind.Command;
-        if (Level < FeatureLevel.Previous && !(isCommand && DiscardValuesCommand.Is(request.Payload.Span))) return s_awaitsFirstRaise;
+        if (Level < commands.PreviousLevel && !(isCommand && DiscardValuesCommand.Is(request.Payload.Span))) return s_awaitsFirstRaise;
         var needed = isCommand ? commands.GetLevel(request.Payload) : FeatureLevel.Initial;
         return needed <= Level ? null : CreateHold(needed);
     }
@@ -97,7 +103,7 @@ internal sealed class FeatureLevelRollout(
             // the others from serving.
             var supported = health.GetSupportedLevel(member);
             if (supported < commands.SupportedLevel && _loggedAsOlder.Add(member)) LogOlder(member, supported.Value);
-            level = Math.Min(level, Math.Max(supported ?? 0, FeatureLevel.Previous));
+            level = Math.Min(level, Math.Max(supported ?? 0, commands.PreviousLevel));
         }
 
         // Propose each level once per term.
@@ -112,7 +118,7 @@ internal sealed class FeatureLevelRollout(
         logger.LogWarning(
             "{Node} serves no clients, because the cluster is at feature level {Level}, below {Needed}. Upgrade the leader {Leader}, "
             + "or start the members that are down with the leader's release",
-            context.Name, Level, FeatureLevel.Previous, context.NameOf(context.Core.Leader));
+            context.Name, Level, commands.PreviousLevel, context.NameOf(context.Core.Leader));
     }
 
     private void LogOlder(MemberId member, int level) => logger.LogInformation(

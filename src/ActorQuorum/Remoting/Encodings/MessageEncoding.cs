@@ -276,7 +276,7 @@ internal static partial class MessageEncoding
         Number(m.CompactedAndOne) + CompactedRevision.None, Number(m.AuthVersion))
     {
         DeduplicationCheckpointIndex = Number(m.SealIndex), JournalsCompacted = Number(m.JournalsCompacted),
-        Level = m.FeatureLevel == 0 ? FeatureLevel.Previous : int.CreateSaturating(m.FeatureLevel),
+        Level = int.CreateSaturating(m.FeatureLevel),
     };
 
     private static DigestReply FromWire(Wire.DigestReply m) =>

@@ -7,11 +7,8 @@ internal static class PeerProtocol
 
     public const int SerializerId = 7101;
 
-    /// <summary>
-    /// The oldest version that this release reads. The previous release sends it in the broadcast election, and until it has applied its
-    /// cluster's feature level.
-    /// </summary>
-    public const uint Oldest = 2;
+    /// <summary>The oldest version that this release reads, which is the one that the previous release sends.</summary>
+    public const uint Oldest = 3;
 
     /// <summary>The version that this release sends, and the newest one that it reads.</summary>
     public const uint Newest = 3;

@@ -18,7 +18,7 @@ internal sealed record MembershipAnnouncement(ulong ClusterId, long Term, long I
 {
     private const int MembersField = 14;
 
-    /// <summary>The field holds one byte for <see cref="HasLeader"/>, and then the lineage. The previous release omits it.</summary>
+    /// <summary>The field holds one byte for <see cref="HasLeader"/>, and then the lineage.</summary>
     private const int LineageField = 15;
 
     /// <summary>The members' field holds 64-bit numbers: the cluster ID, the term and the index, followed by the members' IDs.</summary>
@@ -41,7 +41,7 @@ internal sealed record MembershipAnnouncement(ulong ClusterId, long Term, long I
         if (reader.IsMalformed || rest != 0 || count is < 1 or > Membership.MaxMembers) return null;
         MembershipAnnouncement announcement =
             new(At(0), (long)At(1), (long)At(2), [.. Enumerable.Range(HeaderNumbers, count).Select(at => new MemberId(At(at)))]);
-        if (!reader.Next() || reader.Tag != WireReader.MakeTag(LineageField, WireType.Length)) return announcement;
+        if (!reader.Next() || reader.Tag != WireReader.MakeTag(LineageField, WireType.Length)) return null;
         return reader.Bytes(fields).Span is [var hasLeader, .. var encoded] && ClusterLineage.Decode(encoded) is { } lineage
             ? announcement with { Lineage = lineage, HasLeader = hasLeader != 0 }
             : null;

@@ -37,7 +37,7 @@ internal sealed record AuthRole(string Name)
     {
         var role = Without(permission.Interval);
 
-        // Members compare the order of the permissions, so duplicates must get the order that the unstable sort of 0.13 gives them.
+        // Members compare the order of the permissions, so every release must order duplicates with the same unstable sort.
         var permissions = MayHaveDuplicates
             ? [.. ImmutableArray.CreateRange(role.Permissions).Add(permission).Sort(s_order)]
             : role.Permissions.Insert(~role.Permissions.BinarySearch(permission, s_order), permission);

@@ -60,18 +60,15 @@ internal static class ContentDigest
     }
 
     /// <summary>
-    /// Hashes the keys and their readable versions up to a revision. Members at the same compacted revision and level get the same hash.
+    /// Returns the CRC-32C of the keys and their readable versions up to a revision. Members at the same compacted revision get the same
+    /// result.
     /// </summary>
     /// <remarks><paramref name="onHashed"/> receives the size of each key and version, and can block to throttle the work.</remarks>
-    public static uint Compute(
-        IKeyReader index, long revision, CompactionWatermark compacted, int level = FeatureLevel.Current, Action<long>? onHashed = null)
+    public static uint Compute(IKeyReader index, long revision, CompactionWatermark compacted, Action<long>? onHashed = null)
     {
-        // The result has only 32 bits, so a CRC serves as well as SHA-256, which only members of the previous release need.
         var crc = 0u;
-        using var hash = level < FeatureLevel.KeyChecksums ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
-        Action<ReadOnlySpan<byte>> append = hash is null ? bytes => crc = Crc32C.Append(crc, bytes) : hash.AppendData;
-        new KeyHasher(append, compacted, revision).AddAll(index.Versions(), onHashed);
-        return hash is null ? crc : BinaryPrimitives.ReadUInt32LittleEndian(hash.GetHashAndReset());
+        new KeyHasher(bytes => crc = Crc32C.Append(crc, bytes), compacted, revision).AddAll(index.Versions(), onHashed);
+        return crc;
     }
 
     private static void Add(IncrementalHash hash, long number)

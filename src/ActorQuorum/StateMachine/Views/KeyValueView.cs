@@ -233,7 +233,7 @@ internal sealed class KeyValueView(
 
         while (compacted.Watermark is var oldest && readRevision >= oldest.Highest && !Gaps.Contains(readRevision))
         {
-            var hash = ContentDigest.Compute(Keys, readRevision, new(oldest.Highest), Level, onHashed);
+            var hash = ContentDigest.Compute(Keys, readRevision, new(oldest.Highest), onHashed);
 
             // Retry if a concurrent compaction may have dropped versions before they were hashed.
             if (compacted.Watermark == oldest || !Index.LosesCompactedVersions)

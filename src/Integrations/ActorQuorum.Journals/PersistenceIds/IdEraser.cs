@@ -115,17 +115,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
 
     private async Task AnnounceAsync(JournalClusterClient owner, long? exportedAt, CancellationToken cancellationToken)
     {
-        try
-        {
-            var result = await owner.ChangeAsync(new AnnounceErasureStep(persistenceId, _id, exportedAt), cancellationToken).AnyContext();
-            if (result == ChangeResult.Outdated) throw IdDataEraser.CreateConcurrentChangeError("stored more events");
-        }
-        catch (QuorumException e) when (EtcdErrors.Mentions(e.Message, ErrorCode.Malformed))
-        {
-            // Below the feature level of this step, every release rejects it as malformed.
-            throw new QuorumException(
-                QuorumError.UpgradeNeeded, $"cluster '{owner.Name}' cannot leave erasure notices. Upgrade all its members to 0.14", e);
-        }
+        var result = await owner.ChangeAsync(new AnnounceErasureStep(persistenceId, _id, exportedAt), cancellationToken).AnyContext();
+        if (result == ChangeResult.Outdated) throw IdDataEraser.CreateConcurrentChangeError("stored more events");
     }
 
     /// <summary>

@@ -325,8 +325,8 @@ public sealed partial class SimulatedNode
         var identity = new PeerOptions
         {
             ClusterId = storage.ClusterId, Self = Id, Incarnation = storage.Incarnation, Process = _simulation.Random.Next() | 1,
-            Contact = new(Name, Name, 1, 0), SupportedLevel = Math.Max(store.Commands.SupportedLevel, FeatureLevel.Previous),
-            GetClusterLevel = () => store.Level, GetAnnouncement = () => replica.View.Announcement,
+            Contact = new(Name, Name, 1, 0), SupportedLevel = Math.Max(Release.SupportedLevel, Release.PreviousLevel),
+            PreviousLevel = Release.PreviousLevel, GetClusterLevel = () => store.Level, GetAnnouncement = () => replica.View.Announcement,
         };
         _network.Connect(new(Number, identity, Actors.Host, peers.IsPeer, process, Invariants));
     }

@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
-using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
@@ -59,7 +58,7 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
 
         // Send a plain put, which is never retried. Retries are used only in harsh runs, on a node that has begun to serve. Harsh runs
         // also give some plain puts a short timeout, or cancel them.
-        if (!isHarsh || node.Level < FeatureLevel.Previous || random.OneIn(2))
+        if (!isHarsh || node.Level < node.Release.PreviousLevel || random.OneIn(2))
         {
             attempts.Add(cluster.Put(node, key, value, isHarsh && random.OneIn(4) ? RandomDelay().TotalSeconds : 5));
             if (isHarsh && random.OneIn(4)) cluster.Simulation.After(RandomDelay(), attempts[0].Cancel);

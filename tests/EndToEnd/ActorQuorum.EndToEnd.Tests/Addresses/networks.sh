@@ -153,7 +153,7 @@ upgrade_of_open_cluster() {
   connect_remotely
   members=$(for i in 1 2 3; do member n$i 127.0.0.1:710$i 10.0.0.1:239$i; done)
   for i in 1 2 3; do
-    configure n$i "$members" 'actorquorum.election.timeout = 3s'
+    configure n$i "$members" 'actorquorum { election.timeout = 3s, server.insecure = true }'
     dotnet "$old_library" run -c n$i.conf -n n$i &>n$i.log &
     pids[n$i]=$!
   done
@@ -174,13 +174,7 @@ upgrade_of_open_cluster() {
   write net dotnet "$old_library" put net value --endpoints $all --timeout 60s &
   pids[net]=$!
 
-  upgrade n1
-  fails 'set server.insecure = true' aq health --endpoints 10.0.0.1:2391
-  await_writes
-  fails 'set server.insecure = true' aq status --endpoints $all
-
   for i in 1 2 3; do
-    echo 'actorquorum.server.insecure = true' >>n$i.conf
     upgrade n$i
     eventually aq health --endpoints $all
     await_writes

@@ -6,15 +6,7 @@ namespace ActorQuorum.EndToEnd.Tests.Releases;
 public sealed class ReleasedSamples : IAsyncLifetime
 {
     /// <summary>The edits that the newest section of the changelog requires. No other edit may be needed.</summary>
-    private static readonly (string File, string Old, string New)[] s_upgradeSteps =
-    [
-        // The packages need .NET 11. The other samples take their framework from the repository.
-        ("PartitionTests/PartitionTests.csproj", "net10.0", "net11.0"),
-
-        // A leader service on a client needs a name.
-        ("Shop/Program.cs", "AddLeaderHostedService<Reports>()", "AddLeaderHostedService<Reports>(\"reports\")"),
-        ("PartitionTests/Shop.cs", "AddLeaderHostedService<Bookkeeper>()", "AddLeaderHostedService<Bookkeeper>(\"bookkeeper\")"),
-    ];
+    private static readonly (string File, string Old, string New)[] s_upgradeSteps = [];
 
     private static readonly DirectoryInfo s_testOutput = new(AppContext.BaseDirectory);
 

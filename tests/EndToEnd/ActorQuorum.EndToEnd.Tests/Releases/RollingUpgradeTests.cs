@@ -43,7 +43,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         await survivor.KillAsync();
         string[] recover = ["recover", "-c", survivor.ConfigFile, "--yes"];
 
-        (await CliProcess.RunAsync(recover)).Errors.ShouldContain("may still have a quorum");
+        (await CliProcess.RunAsync(recover)).Errors.ShouldContain("still has a quorum");
         foreach (var node in Cluster.Nodes.Skip(1)) await node.KillAsync();
 
         (await CliProcess.SucceedAsync(recover)).Output.ShouldContain("is a replacement");
@@ -111,9 +111,10 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         await Should.ThrowAsync<OperationCanceledException>(watching);
     }
 
+    /// <summary>Both releases have the same feature level, so the way back stays open after the upgrade.</summary>
     [Fact]
     [Trait("Length", "long")]
-    public async Task The_previous_release_neither_starts_on_its_data_nor_joins()
+    public async Task The_previous_release_starts_on_the_data_of_this_one_and_joins_its_cluster()
     {
         var old = await Release.Last.BuildAsync();
         var (n1, n3) = (Cluster.Nodes[0], Cluster.Nodes[2]);
@@ -123,19 +124,13 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
 
         await n3.KillAsync();
         n3.Library = old;
-        (await n3.Start().WaitForExitAsync()).ShouldBe(1);
-        n3.Process!.Errors.ShouldContain("was written by a newer version of ActorQuorum");
-        n3.Library = ThisBuild;
         await Cluster.StartAsync();
+        await Poll.UntilAsync("n3 serves the key", async () => await n3.GetAsync("k") == "v", Cluster.Describe);
 
         var n4 = Cluster.CreateNewcomer();
         await n1.ReadAsync("k");
         await n1.ChangeMembersAsync("add", n4.MemberArgument);
         n4.Library = old;
-        (await n4.Start("--join", n1.ClientAddress).WaitForExitAsync()).ShouldBe(1);
-        n4.Process!.Errors.ShouldContain($"this release supports only level {FeatureLevel.Previous}");
-
-        n4.Library = ThisBuild;
         n4.Start("--join", n1.ClientAddress);
         await Poll.UntilAsync(
             "n4 is a voter", async () => await n4.GetAsync("k") == "v" && await n4.StatusAsync() is { IsLearner: false }, Cluster.Describe);

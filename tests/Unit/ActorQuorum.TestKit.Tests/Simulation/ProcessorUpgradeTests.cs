@@ -38,7 +38,7 @@ public sealed class ProcessorUpgradeTests
     {
         _fixture.Log("5");
         foreach (var node in Cluster.Nodes) Cluster.Crash(node, CrashMode.ProcessOnly);
-        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = CommandSet.Current;
         foreach (var node in Cluster.Nodes.Take(2)) Cluster.Restart(node);
 
         _fixture.Call(Cluster.Nodes[0], "1").ShouldBe("6");
@@ -53,14 +53,14 @@ public sealed class ProcessorUpgradeTests
     public void A_member_serves_nothing_below_the_previous_level_and_names_the_leader_to_upgrade()
     {
         var (leader, upgraded) = (_fixture.Leader, _fixture.Follower);
-        upgraded.InstalledRelease = SimulatedReleases.Newer;
+        upgraded.InstalledRelease = CommandSet.Current;
         _fixture.Restart(upgraded);
 
         var put = Cluster.Put(upgraded, "key", "value");
         _fixture.Await(put);
 
         (put.Result, upgraded.Actors!.View.HasCaughtUp).ShouldBe((null, false));
-        _fixture.Warnings.ShouldContain(line => line.Contains($"below 11. Upgrade the leader {leader.Name}", StringComparison.Ordinal));
+        _fixture.Warnings.ShouldContain(line => line.Contains($"below 12. Upgrade the leader {leader.Name}", StringComparison.Ordinal));
     }
 
     [Fact]

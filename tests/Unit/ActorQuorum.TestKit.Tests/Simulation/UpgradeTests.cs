@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 /// <summary>Clusters that mix two releases. Only the newer one can delete keys (see <see cref="SimulatedReleases"/>).</summary>
 public sealed class UpgradeTests
 {
-    private const int Older = FeatureLevel.Previous;
+    private const int Older = FeatureLevel.Current - 1;
     private const int Newer = FeatureLevel.Current;
     private static readonly TimeSpan s_longEnough = TimeSpan.FromSeconds(3);
 

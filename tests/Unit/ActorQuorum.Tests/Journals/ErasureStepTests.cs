@@ -20,10 +20,10 @@ public sealed class ErasureStepTests : VirtualTimeTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Below_their_level_the_steps_are_rejected_as_the_previous_release_rejects_them(bool isFirst)
+    public void Below_their_level_the_steps_are_rejected_as_they_were_in_stored_logs(bool isFirst)
     {
         IJournalStep step = isFirst ? new AnnounceErasureStep("a", s_id, ModifiedAt: null) : new AwaitRepairStep(s_id, Tags: 0);
-        _store.RaiseLevel(++_index, FeatureLevel.Previous);
+        _store.RaiseLevel(++_index, FeatureLevel.JournalLosses - 1);
 
         _store.Apply(++_index, Encode(step)).Error.ShouldBe(Rejection.MalformedMessage.Error);
 

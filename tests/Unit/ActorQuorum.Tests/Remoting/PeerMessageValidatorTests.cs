@@ -38,11 +38,10 @@ public class PeerMessageValidatorTests
     }
 
     [Theory]
-    [InlineData(1, "n1 reads versions 2 to 3 of the peer protocol, but n2 at 10.0.0.2:7102 uses version 1. Upgrade that node.")]
-    [InlineData(2, null)]
+    [InlineData(2, "n1 uses version 3 of the peer protocol, but n2 at 10.0.0.2:7102 uses version 2. Upgrade that node.")]
     [InlineData(3, null)]
-    [InlineData(4, "n1 reads versions 2 to 3 of the peer protocol, but n2 at 10.0.0.2:7102 uses version 4. Upgrade n1.")]
-    public void A_range_of_protocol_versions_is_accepted(uint version, string? refusal) =>
+    [InlineData(4, "n1 uses version 3 of the peer protocol, but n2 at 10.0.0.2:7102 uses version 4. Upgrade n1.")]
+    public void Only_a_readable_protocol_version_is_accepted(uint version, string? refusal) =>
         (PeerMessageValidator.Validate(Self, Good with { ProtocolVersion = version }, isKnown: true)?.Text).ShouldBe(refusal);
 
     [Fact]
@@ -50,14 +49,14 @@ public class PeerMessageValidatorTests
     {
         var older = Good with { SupportedLevel = FeatureLevel.Previous };
         PeerMessageValidator.Validate(Self with { GetClusterLevel = () => FeatureLevel.Previous }, older, isKnown: true).ShouldBeNull();
-        Validate(Self with { GetClusterLevel = () => FeatureLevel.Current }, older, PeerRejectionKind.FeatureLevel, isKnown: true)
-            .ShouldBe("the cluster is at feature level 12, but n2 at 10.0.0.2:7102 supports only level 11. Upgrade that node.");
+        Validate(Self with { GetClusterLevel = () => FeatureLevel.Previous + 1 }, older, PeerRejectionKind.FeatureLevel, isKnown: true)
+            .ShouldBe("the cluster is at feature level 13, but n2 at 10.0.0.2:7102 supports only level 12. Upgrade that node.");
     }
 
     [Fact]
     public void A_release_before_the_previous_one_is_rejected_at_any_level() =>
         Validate(Self, Good with { SupportedLevel = FeatureLevel.Previous - 1 }, PeerRejectionKind.FeatureLevel, isKnown: true).ShouldBe(
-            "n2 at 10.0.0.2:7102 runs a release that is too old to run beside n1: it supports only feature level 10, and needs 11. "
+            "n2 at 10.0.0.2:7102 runs a release that is too old to run beside n1: it supports only feature level 11, and needs 12. "
             + "Stop all members, and start them all with the newer release (docs/operate/upgrade.md).");
 
     [Fact]

@@ -35,8 +35,10 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task The_previous_release_is_accepted_until_the_level_has_risen()
     {
+        const int NextLevel = FeatureLevel.Previous + 1;
         var level = FeatureLevel.Previous;
-        var newer = new TestMember(_systems, 1, change: options => options with { GetClusterLevel = () => Volatile.Read(ref level) });
+        var newer = new TestMember(
+            _systems, 1, change: options => options with { SupportedLevel = NextLevel, GetClusterLevel = () => Volatile.Read(ref level) });
         var older = new TestMember(_systems, 2, change: options => options with { SupportedLevel = FeatureLevel.Previous });
         newer.Peers.GetSupportedLevel(older.Id).ShouldBeNull();
         await newer.ConnectAsync(older);
@@ -44,12 +46,12 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
         older.Peers.Send(older.Heartbeat(newer));
         foreach (var member in new[] { newer, older }) await member.ShouldReceiveAsync(m => m is Received, "the heartbeat arrives");
         (newer.Peers.GetSupportedLevel(older.Id), older.Peers.GetSupportedLevel(newer.Id))
-            .ShouldBe((FeatureLevel.Previous, FeatureLevel.Current));
+            .ShouldBe((FeatureLevel.Previous, NextLevel));
 
-        Volatile.Write(ref level, FeatureLevel.Current);
+        Volatile.Write(ref level, NextLevel);
         older.Peers.Send(older.Heartbeat(newer, round: 2));
 
-        await Eventually.ShouldBeAsync(() => newer.Warnings.Any(line => line.Contains("supports only level 11")), "n1 refuses n2");
+        await Eventually.ShouldBeAsync(() => newer.Warnings.Any(line => line.Contains("supports only level 12")), "n1 refuses n2");
         newer.Messages.Concat(older.Messages).OfType<Received>().Count().ShouldBe(2);
         await older.StopAsync();
         await Eventually.ShouldBeAsync(() => newer.Peers.GetSupportedLevel(older.Id) is null, "the level of a lost member is unknown");

@@ -8,7 +8,7 @@ public sealed class FirstCatchUpTests
 {
     private const long Term = 5;
 
-    private readonly FirstCatchUp _catchUp = new(recoveredIndex: 100);
+    private readonly FirstCatchUp _catchUp = new(recoveredIndex: 100, FeatureLevel.Previous);
 
     [Theory]
     [InlineData(false, 0, 100, 100, Term, false)]

@@ -23,7 +23,7 @@ public sealed class KeyHasherTests
     private KeyValueView View => _fixture.Store.View;
 
     [Fact]
-    public void The_hash_covers_the_same_bytes_as_in_earlier_releases()
+    public void The_hash_covers_the_same_bytes_as_in_the_previous_release()
     {
         using var bytes = new MemoryStream();
         using var writer = new BinaryWriter(bytes);
@@ -41,8 +41,6 @@ public sealed class KeyHasherTests
             writer.Write(0L);
         }
 
-        ContentDigest.Compute(View.Keys, View.Revision, View.Watermark, FeatureLevel.Previous)
-            .ShouldBe(BitConverter.ToUInt32(SHA256.HashData(bytes.ToArray())));
         ContentDigest.Compute(View.Keys, View.Revision, View.Watermark).ShouldBe(Crc32C.Append(0, bytes.ToArray()));
     }
 

@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json.Nodes;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
@@ -45,27 +44,6 @@ public sealed class BackupTokenTests : IAsyncLifetime
         var token = await LogInAsync(drill.Nodes[0]);
         (await IsAcceptedAsync(drill.Nodes[0], token)).ShouldBeTrue();
         (await IsAcceptedAsync(Node, token)).ShouldBeFalse();
-    }
-
-    [Fact]
-    [Trait("Length", "medium")]
-    public async Task The_last_release_is_upgraded_to_a_key_that_its_backups_lack()
-    {
-        Node.Library = await Release.Last.BuildAsync();
-        await StartAndSaveAsync();
-        (await IsAcceptedAsync(Node, Sign(Backup))).ShouldBeTrue();
-
-        await Node.KillAsync();
-        var oldSnapshot = NewestSnapshot;
-        Node.Library = null;
-        await Node.Start().WaitForOutputAsync($"uses feature level {FeatureLevel.Current}");
-        await Node.WaitForStartupAsync();
-
-        // A member that restarts without a leader verifies tokens with its snapshot's key.
-        await Poll.UntilAsync("a snapshot replaces the one with the old key", () => NewestSnapshot != oldSnapshot);
-        (await IsAcceptedAsync(Node, Sign(Backup))).ShouldBeFalse();
-        (await IsAcceptedAsync(Node, await LogInAsync(Node))).ShouldBeTrue();
-        (await IsAcceptedAsync(Node, Sign(Backup))).ShouldBeFalse();
     }
 
     private static AuthState ReadUsers(string snapshot)

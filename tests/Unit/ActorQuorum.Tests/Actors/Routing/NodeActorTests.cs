@@ -53,7 +53,7 @@ public sealed class NodeActorTests
     [InlineData(2, 0, false)]
     [InlineData(3, 0, true)]
     [InlineData(3, 1, false)]
-    [InlineData(3, 0, false, FeatureLevel.Previous)]
+    [InlineData(3, 0, false, FeatureLevel.Current - 1)]
     public void A_hash_request_is_refused_if_the_revision_is_compacted_or_the_auth_version_or_level_differs(
         long revision, int usersAhead, bool isHashed, int level = FeatureLevel.Current)
     {

@@ -55,7 +55,7 @@ internal sealed class FeaturesWaitForAll(IReadOnlyList<SimulatedNode> nodes, Com
     private void CheckRaise(SimulatedNode leader, int level)
     {
         _appendedLevel = Math.Max(_appendedLevel, level);
-        if (level <= FeatureLevel.Previous) return;
+        if (level <= leader.Release.PreviousLevel) return;
         foreach (var voter in nodes.Where(node => leader.Core.Membership.IsVoter(node.Id)))
         {
             Require(
