@@ -11,35 +11,22 @@ namespace ActorQuorum.Replicas;
 /// revisions that clients have already seen. It derives the next term and revision from the wall clock, as <see cref="FreshNumbers"/> does
 /// for a restore, so that they rise even if the same files are restored twice. The Raft core calls it when it has detected such a rollback.
 /// </summary>
-/// <remarks>
-/// The previous release reads a term of at least <see cref="MinRestoredTerm"/> as "created by a restore or a recovery". A cluster that
-/// was only copied must stay below that term, so its clock counts seconds since 2020 instead of milliseconds since 1970.
-/// </remarks>
 internal sealed class RollbackFence(TimeProvider time, Func<long> getRevision, ILogger logger) : IRollbackFence
 {
     /// <summary>The number of terms to skip if the clock is implausible, or is behind the current term by more than this.</summary>
     private const long TermsWithoutClock = 10_000;
-
-    /// <summary>Keeps a copied cluster's clock-based term below <see cref="MinRestoredTerm"/>.</summary>
-    private const long MaxSeconds = 900_000_000;
-
-    private static readonly DateTimeOffset s_clockStart = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
-
-    public static long MinRestoredTerm => FreshNumbers.WithoutClock.Term.Fallback;
 
     /// <summary>Whether the cluster began with an etcd snapshot, which is often a planned migration that loses no writes.</summary>
     public bool IsImportedFromEtcd { get; init; }
 
     public long GetNextTerm(long currentTerm)
     {
-        var now = time.GetUtcNow();
-        var clockTerm = currentTerm >= MinRestoredTerm
-            ? new FreshNumbers(now).Term.Target
-            : Math.Min((long)(now - s_clockStart).TotalSeconds, MaxSeconds);
+        var clockTerm = new FreshNumbers(time.GetUtcNow()).Term.Target;
 
         // Normally jump to the clock's term. If the term is slightly ahead of the clock, an election that failed has already made the jump,
-        // so add one. If it is far ahead, the clock is useless, so add a fixed amount.
-        return currentTerm - clockTerm < TermsWithoutClock ? Math.Max(clockTerm, currentTerm + 1) : currentTerm + TermsWithoutClock;
+        // so add one. If it is far ahead, or the clock is implausible and gives zero, add a fixed amount.
+        var isClockUsable = clockTerm > 0 && currentTerm - clockTerm < TermsWithoutClock;
+        return isClockUsable ? Math.Max(clockTerm, currentTerm + 1) : currentTerm + TermsWithoutClock;
     }
 
     /// <summary>

@@ -9,13 +9,14 @@ namespace ActorQuorum.Tests.DataDirectories;
 public sealed class RollbackFenceTests
 {
     [Theory]
-    [InlineData(2026, 7, 189_388_800)]
-    [InlineData(2026, 189_388_802, 189_388_803)]
+    [InlineData(2026, 7, 1_767_225_600_000)]
+    [InlineData(2026, 1_767_225_600_002, 1_767_225_600_003)]
+    [InlineData(2026, 1_767_225_610_000, 1_767_225_620_000)]
     [InlineData(2026, 1_000_000_007, 1_767_225_600_000)]
     [InlineData(2001, 7, 10_007)]
     [InlineData(2001, 1_000_000_007, 1_000_010_007)]
-    [InlineData(2099, 7, 900_000_000)]
-    public void The_term_follows_the_clock_without_making_a_copy_look_recovered(int year, long current, long expected)
+    [InlineData(2100, 7, 10_007)]
+    public void The_term_follows_the_clock_unless_the_clock_is_implausible_or_far_behind(int year, long current, long expected)
     {
         var fence = CreateFence(year);
 
