@@ -25,7 +25,7 @@ internal sealed class HandlerCluster : ILogger
     }
 
     /// <summary>A release whose log holds the commands of processors without their outcomes. See <see cref="Log"/>.</summary>
-    public static CommandSet WithoutOutcomes { get; } = SimulatedReleases.Older with { SupportedLevel = FeatureLevel.Outcomes - 1 };
+    public static CommandSet WithoutOutcomes { get; } = CommandSet.Current with { SupportedLevel = FeatureLevel.Outcomes - 1 };
 
     public SimulatedCluster Cluster { get; }
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Processors;
+using ActorQuorum.StateMachine;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 
@@ -38,7 +39,7 @@ public sealed class ProcessorRangeTests
         fixture.Log("all");
         fixture.Warnings.Clear();
 
-        node.InstalledRelease = SimulatedReleases.Newer;
+        node.InstalledRelease = CommandSet.Current;
         fixture.Restart(node);
 
         node.Content["total"].ShouldBe("1000");

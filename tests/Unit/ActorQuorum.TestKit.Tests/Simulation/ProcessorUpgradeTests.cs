@@ -26,7 +26,7 @@ public sealed class ProcessorUpgradeTests
         _fixture.Log("5");
         _fixture.Calls.Clear();
 
-        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = CommandSet.Current;
         _fixture.Restart(Cluster.Nodes);
 
         _fixture.Calls.ShouldBe([(_fixture.Leader, "5")]);
@@ -70,7 +70,7 @@ public sealed class ProcessorUpgradeTests
         _fixture.Settle();
         Cluster.Drop(message => message.Kind == nameof(SnapshotOffer));
         foreach (var node in Cluster.Nodes) Cluster.Crash(node);
-        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = CommandSet.Current;
         foreach (var node in Cluster.Nodes) Cluster.Restart(node);
         Cluster.RunFor(TimeSpan.FromSeconds(3));
         var upgraded = _fixture.Follower;
@@ -93,7 +93,7 @@ public sealed class ProcessorUpgradeTests
             return TimeSpan.Zero;
         });
 
-        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = CommandSet.Current;
         _fixture.Restart(Cluster.Nodes);
         _fixture.Settle();
 
@@ -104,7 +104,7 @@ public sealed class ProcessorUpgradeTests
     public void After_an_upgrade_old_commands_reach_neither_a_restarted_member_nor_an_empty_one()
     {
         _fixture.Log("5");
-        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = CommandSet.Current;
         _fixture.Restart(Cluster.Nodes);
 
         foreach (var node in Cluster.Nodes) node.Builder = new();
@@ -147,7 +147,7 @@ public sealed class ProcessorUpgradeTests
         var former = _fixture.Handler;
 
         _fixture.Handler = AddLeniently;
-        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer))
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(CommandSet.Current))
             .Message.ShouldContain("upgrade with the previous processor handlers");
 
         _fixture.Handler = former;
@@ -165,7 +165,7 @@ public sealed class ProcessorUpgradeTests
 
         _fixture.Handler = (_, _, _) => throw new ProcessorException("no longer allowed");
 
-        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer)).Message.ShouldContain("would lose");
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(CommandSet.Current)).Message.ShouldContain("would lose");
     }
 
     [Fact]
@@ -181,7 +181,7 @@ public sealed class ProcessorUpgradeTests
 
         _fixture.Handler = AddLeniently;
 
-        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer)).Message.ShouldContain("would lose");
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(CommandSet.Current)).Message.ShouldContain("would lose");
     }
 
     [Fact]
@@ -198,7 +198,7 @@ public sealed class ProcessorUpgradeTests
 
         _fixture.Handler = AddLeniently;
 
-        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer)).Message.ShouldContain("would lose");
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(CommandSet.Current)).Message.ShouldContain("would lose");
     }
 
     [Fact]
@@ -210,7 +210,7 @@ public sealed class ProcessorUpgradeTests
         var second = Swap("a", first, "second");
         foreach (var wrong in (long[])[first, 1, second + 1, second + 2, long.MaxValue]) Swap("a", wrong, "lost");
 
-        StartWithoutNotes(SimulatedReleases.Newer);
+        StartWithoutNotes(CommandSet.Current);
 
         _fixture.Leader.Content["a"].ShouldBe("second");
         Problems(_fixture.Leader).ShouldBeEmpty();
@@ -223,7 +223,7 @@ public sealed class ProcessorUpgradeTests
         var node = _fixture.Leader;
         _fixture.Log("5");
         foreach (var key in (string[])["a", "b"]) Swap(key, Swap(key, 0, "first") - 1, "lost");
-        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer))
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(CommandSet.Current))
             .Message.ShouldContain("create the empty file");
 
         node.Disk.Open(Path.Combine(node.Options.DataDirectory, "same-handlers"), create: true).Dispose();
