@@ -1,3 +1,4 @@
+using ActorQuorum.Core;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
@@ -96,6 +97,9 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
 
     public void CompactTo(long revision)
     {
+        Invariant.Check(
+            revision >= Compacted && revision <= state.Revision,
+            $"cannot compact to revision {revision}: the store is compacted to {Compacted}, and is at revision {state.Revision}");
         state.Compacted.Raise(revision);
         state.MarkChanged();
         _hasVersionsToDrop = true;

@@ -1,3 +1,4 @@
+using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Lsm;
@@ -139,6 +140,7 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
             : DiskReads.TryReadFromCache(ListKeys(state.Index, leases), all => KeyWrites.TryListSmallDelete(all, count)!);
         if (fewKeys is not null)
         {
+            Invariant.Check(fewKeys.Count == count, $"the removed leases count {count} keys, but {fewKeys.Count} are attached to them");
             SetLeases(Remove(Leases, leases));
             return keys.Delete(fewKeys, response: default);
         }
@@ -150,6 +152,8 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
             foreach (var lease in leases.Where(lease => !fork.TryDeleteRange(lease, context.Revision + 1)))
                 foreach (var key in ListKeys(fork, [lease]))
                     fork.Delete(key, context.Revision + 1);
+            foreach (var lease in leases)
+                Invariant.Check(fork.Leases.Find(lease.Id)?.KeyCount == 0, $"lease {lease.Id} was removed without all of its keys");
             fork.Leases = Remove(fork.Leases, leases);
             return new(null, HasChanged: true);
         });

@@ -1,3 +1,4 @@
+using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
@@ -81,6 +82,9 @@ internal sealed class StoreState
     {
         Index.History.Close();
         SetRevision(Revision + 1);
+        Invariant.Check(
+            Index.History.Revision <= Revision,
+            $"the history has changes of revision {Index.History.Revision}, but the store is at revision {Revision}");
     }
 
     public void SetRevision(long revision)

@@ -13,6 +13,9 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
     private const string Identity = Core + "RaftCore.Identity.cs";
     private const string Log = Core + "Log/RaftLog.cs";
 
+    /// <summary>The log's own assertion would stop the node in some seeds, before the simulator's invariant can find the bug.</summary>
+    private static readonly Edit WithoutAcknowledgementCheck = new(Log, "generation != Generation || lastIndex <= LastIndex", "true");
+
     private static readonly ImmutableArray<(Mutant Bug, string Rule)> All =
     [
         Bug("unneeded snapshot installed", "OnlyNeededSnapshotsAreInstalled", ["StraySnapshot"],
@@ -21,9 +24,9 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Snapshots,
                 "AppliedIndex; if (_log.Matches(metadata.Index, metadata.Term)", "AppliedIndex; if (metadata.Index <= _applyingIndex")),
         Bug("disk acknowledgement outlives a snapshot", "DurableIndexIsOnDisk", ["StraySnapshot"],
-            new Edit(Log, "Generation++; DurableIndex = index;", "DurableIndex = index;")),
+            new Edit(Log, "Generation++; DurableIndex = index;", "DurableIndex = index;"), WithoutAcknowledgementCheck),
         Bug("disk acknowledgement outlives a truncation", "DurableIndexIsOnDisk", ["StraySnapshot"],
-            new Edit(Log, "Generation++; DurableIndex = Math.Min", "DurableIndex = Math.Min")),
+            new Edit(Log, "Generation++; DurableIndex = Math.Min", "DurableIndex = Math.Min"), WithoutAcknowledgementCheck),
         Bug("verified position outlives its leader", "FollowerTrustsOnlyItsLeader", ["HandOver", "Crash"],
             new Edit(Elections, "_verifiedIndex = 0;", "")),
         Bug("snapshot verifies the entries after it", "FollowerTrustsOnlyItsLeader", ["StraySnapshot", "Partition"],
@@ -61,8 +64,8 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
     public void The_simulator_finds_the_bug(string bug) =>
         AssertDetected(Bugs, bug).Guarantee.ShouldBe(All.Single(each => each.Bug.Name == bug).Rule);
 
-    private static (Mutant, string) Bug(string name, string rule, ImmutableArray<string> faults, Edit edit) =>
-        (new(name, edit)
+    private static (Mutant, string) Bug(string name, string rule, ImmutableArray<string> faults, params ImmutableArray<Edit> edits) =>
+        (new(name, edits)
         {
             Nodes = 3, Seconds = 15, FirstSeed = 3, Faults = faults, Leases = faults.Contains("StalledActor"),
         }, rule);

@@ -26,6 +26,9 @@ internal sealed class LogCursor(MemberId reader)
     /// </summary>
     public ImmutableArray<Entry> Take(RaftLog log, long from, long last, long sizeBytes, List<LogRead> reads)
     {
+        Invariant.Check(
+            from >= log.FirstIndex && last <= log.LastIndex,
+            $"the entries {from} to {last} were requested, but the log has the entries {log.FirstIndex} to {log.LastIndex}");
         if (from >= log.FirstLoadedIndex)
         {
             _read = [];
@@ -49,5 +52,12 @@ internal sealed class LogCursor(MemberId reader)
         return [];
     }
 
-    public void OnRead(ImmutableArray<Entry> entries) => (_read, _isReading) = (entries, false);
+    public void OnRead(ImmutableArray<Entry> entries)
+    {
+        Invariant.Check(
+            entries.IsEmpty || entries[^1].Index - entries[0].Index == entries.Length - 1,
+            $"the {entries.Length} entries that were read from index {entries[0].Index} on are not consecutive");
+        _read = entries;
+        _isReading = false;
+    }
 }

@@ -42,10 +42,17 @@ internal sealed class MembershipHistory(Membership founding)
 
     public void Appended(Entry entry)
     {
-        if (entry.Kind == EntryKind.Configuration) _configurations.Add((entry.Index, Membership.Decode(entry.Payload.Span)));
+        if (entry.Kind != EntryKind.Configuration) return;
+        Invariant.Check(entry.Index > LatestIndex, $"the configuration at entry {entry.Index} was appended after the one at {LatestIndex}");
+        _configurations.Add((entry.Index, Membership.Decode(entry.Payload.Span)));
     }
 
-    public void TruncatedFrom(long index) => _configurations.RemoveAll(c => c.Index >= index && c.Index > 0);
+    public void TruncatedFrom(long index)
+    {
+        var oldest = _configurations[0].Index;
+        Invariant.Check(index > oldest, $"a truncation from entry {index} would remove the committed configuration at entry {oldest}");
+        _configurations.RemoveAll(c => c.Index >= index);
+    }
 
     /// <summary>
     /// Sets the initial configuration when the cluster is bootstrapped, unless a newer configuration was restored from a snapshot.

@@ -31,6 +31,9 @@ internal sealed class RaftLog
     {
         (BaseIndex, BaseTerm) = (logBase?.Index ?? 0, logBase?.Term ?? 0);
         _entries = [.. durable];
+        Invariant.Check(
+            durable.Count == 0 || (durable[0].Index == FirstIndex && durable[^1].Index == LastIndex),
+            $"the {durable.Count} recovered entries do not follow entry {BaseIndex} without a gap");
         foreach (var entry in durable) RecordSize(entry);
         DurableIndex = LastIndex;
         _firstPendingIndex = LastIndex + 1;
@@ -63,13 +66,13 @@ internal sealed class RaftLog
     public bool HasPendingChanges => _truncatedFrom > 0 || _firstPendingIndex <= LastIndex || _pendingBase is not null;
 
     public Entry this[long index] =>
-        _entries[(int)(index - BaseIndex - 1)] ?? throw new InvariantViolationException($"entry {index} is only on the disk");
+        _entries[GetPosition(index)] ?? throw new InvariantViolationException($"entry {index} is only on the disk");
 
     /// <summary>
     /// Returns the term at <paramref name="index"/>, which must not be before the base. The term is zero before the first entry.
     /// </summary>
     public long TermAt(long index) =>
-        index == BaseIndex ? BaseTerm : _entries[(int)(index - BaseIndex - 1)]?.Term ?? _unloadedTerms[FindUnloadedTerm(index)].Term;
+        index == BaseIndex ? BaseTerm : _entries[GetPosition(index)]?.Term ?? _unloadedTerms[FindUnloadedTerm(index)].Term;
 
     /// <summary>
     /// Whether the entry at <paramref name="index"/> has this term (the consistency check of Raft §5.3). Entries before the base are
@@ -110,6 +113,9 @@ internal sealed class RaftLog
     /// <summary>Removes the entries from <paramref name="index"/> on, because they conflict with the leader's log (Raft §5.3).</summary>
     public void TruncateFrom(long index)
     {
+        Invariant.Check(
+            index > BaseIndex && index <= LastIndex + 1,
+            $"cannot truncate from entry {index}: the log has the entries {FirstIndex} to {LastIndex}");
         var keepCount = (int)(index - BaseIndex - 1);
         _entries.RemoveRange(keepCount, _entries.Count - keepCount);
         _sizes.RemoveRange(keepCount, _sizes.Count - keepCount);
@@ -143,6 +149,7 @@ internal sealed class RaftLog
     /// <summary>Raft §7: replaces the whole log after a snapshot was installed.</summary>
     public void Reset(long index, long term)
     {
+        Invariant.Check(index >= BaseIndex, $"a snapshot up to entry {index} would replace the newer one up to entry {BaseIndex}");
         _entries.Clear();
         _sizes.Clear();
         _unloadedTerms.Clear();
@@ -210,6 +217,9 @@ internal sealed class RaftLog
     /// </summary>
     public void Acknowledge(long lastIndex, long generation)
     {
+        Invariant.Check(
+            generation != Generation || lastIndex <= LastIndex,
+            $"storage has acknowledged entry {lastIndex}, but the last entry is {LastIndex}");
         if (generation == Generation) DurableIndex = Math.Max(DurableIndex, lastIndex);
     }
 
@@ -229,6 +239,14 @@ internal sealed class RaftLog
         }
     }
 
+    /// <summary>Returns an entry's position in the lists of entries and sizes.</summary>
+    private int GetPosition(long index)
+    {
+        Invariant.Check(
+            index > BaseIndex && index <= LastIndex, $"entry {index} is not in the log, which has the entries {FirstIndex} to {LastIndex}");
+        return (int)(index - FirstIndex);
+    }
+
     private int FindUnloadedTerm(long index)
     {
         var at = _unloadedTerms.Count - 1;
@@ -238,7 +256,7 @@ internal sealed class RaftLog
 
     private void RecordSize(Entry entry) => _sizes.Add((_sizes.Count > 0 ? _sizes[^1] : _compactedSizeBytes) + entry.SizeBytes);
 
-    private long SizeUpTo(long index) => index == BaseIndex ? _compactedSizeBytes : _sizes[(int)(index - BaseIndex - 1)];
+    private long SizeUpTo(long index) => index == BaseIndex ? _compactedSizeBytes : _sizes[GetPosition(index)];
 
     /// <summary>Whether a cached slice is still in memory, and has not been replaced after a truncation.</summary>
     private bool IsCurrent(ImmutableArray<Entry> slice) =>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core;
 
 namespace ActorQuorum.StateMachine.Leases;
 
@@ -66,6 +67,7 @@ internal sealed class LeaseClock
 
         foreach (var (kind, id, ttlSeconds, remainingMilliseconds) in changes.Changes)
         {
+            Invariant.Check(kind != LeaseChangeKind.Granted || !_leases.ContainsKey(id), $"lease {id} was granted while it exists");
             var recorded = TimeSpan.FromMilliseconds(remainingMilliseconds);
             if (kind == LeaseChangeKind.Removed) _leases.Remove(id);
             else if (kind == LeaseChangeKind.Granted) Start(_leases[id] = new(id, ttlSeconds) { Recorded = recorded }, now);
@@ -127,6 +129,7 @@ internal sealed class LeaseClock
 
             // Skip the stale entry of a lease that was removed.
             if (_leases.GetValueOrDefault(lease.Id) != lease) continue;
+            Invariant.Check(!lease.IsExpiring, $"lease {lease.Id} is still queued, although it has already expired");
             if (lease.Deadline > now)
             {
                 _queue.Enqueue(lease, lease.Deadline);

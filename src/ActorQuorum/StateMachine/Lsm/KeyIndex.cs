@@ -178,6 +178,7 @@ internal sealed class KeyIndex : IKeyIndex
     public void Adopt(KeyIndex fork)
     {
         Invariant.Check(fork._parent.Node == _root && fork._parent.Older == Older, "the index has changed while a fork of it was in use");
+        Invariant.Check(History.Pending.Count == 0, "a fork was adopted during a revision");
         CopyStateFrom(fork.Current);
         _generation = fork._generation;
         VersionsWritten += fork.VersionsWritten;
@@ -269,6 +270,7 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>Removes a key from the tree if this tombstone is its only version.</summary>
     public void RemoveDeleted(KeyVersion tombstone)
     {
+        Invariant.Check(!tombstone.IsLive, $"a compaction would remove a key that has existed since revision {tombstone.CreateRevision}");
         if (KeyRemoval.TryRemove(ref _root, tombstone, _generation)) Sizes = Sizes.Without(tombstone);
     }
 
@@ -389,6 +391,7 @@ internal sealed class KeyIndex : IKeyIndex
         if (Sizes.BelongsOnDisk(added) && !edit.KeepsValue) Unwritten.Add(added);
         VersionsWritten++;
         Live += edit.Delta.Net;
+        Invariant.Check(Live >= 0, $"revision {added.ModRevision} deletes a key from an index that counts no keys");
         Sizes = Sizes.With(added, edit.Previous);
         _treeBytes += Sizes.Measure(added, withKey: added.Older is null);
         if (CompactionWatermark.IsJournal(added.Key))

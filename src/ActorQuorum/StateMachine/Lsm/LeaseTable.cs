@@ -96,6 +96,7 @@ internal sealed class LeaseTable
     private LeaseTable Attach(byte[] key, long id, bool isAdded)
     {
         if (id == 0 || Find(id) is not { } lease) return this;
+        Invariant.Check(isAdded || lease.KeyCount > 0, $"a key was detached from lease {id}, which counts no keys");
         var keys = _recent.GetValueOrDefault(id, s_noKeys);
         return new(
             _leases.SetItem(id, lease with { KeyCount = lease.KeyCount + (isAdded ? 1 : -1) }),

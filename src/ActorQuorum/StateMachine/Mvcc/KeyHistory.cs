@@ -1,3 +1,5 @@
+using ActorQuorum.Core;
+
 namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
@@ -92,12 +94,17 @@ internal sealed class KeyHistory
     /// <summary>Continues at a later revision. A reader that sees the new <see cref="Revision"/> also sees the gap before it.</summary>
     public void SkipTo(long revision)
     {
+        Invariant.Check(_pending.Count == 0, "revisions were skipped during a revision");
         _gaps = _gaps.Add(new(_revision, revision));
         Volatile.Write(ref _revision, revision);
     }
 
     /// <summary>Completes a revision without changes.</summary>
-    public void AddEmptyRevision() => Volatile.Write(ref _revision, _revision + 1);
+    public void AddEmptyRevision()
+    {
+        Invariant.Check(_pending.Count == 0, "an empty revision was added during a revision");
+        Volatile.Write(ref _revision, _revision + 1);
+    }
 
     /// <summary>Adds a version. If it belongs to a later revision, the revision in progress is closed first.</summary>
     public void Add(KeyVersion version)
@@ -107,6 +114,13 @@ internal sealed class KeyHistory
             Close();
         }
 
+        Invariant.Check(
+            version.ModRevision > _revision,
+            $"a key was changed in revision {version.ModRevision}, but readers already see revision {_revision}");
+        Invariant.Check(
+            _pending.Count == 0 || _pending[0].ModRevision == version.ModRevision,
+            $"a key was changed in revision {version.ModRevision} during revision {_pending[0].ModRevision}");
+        Invariant.Check(_appendedCount == 0, $"a key was changed in revision {version.ModRevision}, which is already being closed");
         _isInOrder = _isInOrder && (_pending.Count == 0 || _pending[^1].Key.AsSpan().SequenceCompareTo(version.Key) < 0);
         _pending.Add(version);
     }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using ActorQuorum.Core;
 
 namespace ActorQuorum.Durability.Wal;
 
@@ -17,6 +18,7 @@ internal sealed class EntryPositions
     /// <summary>Adds an entry. It replaces the entries from its index on, or all entries if there would be a gap.</summary>
     public void Add(long index, long segment, long offset)
     {
+        Invariant.Check(offset >> OffsetBits == 0, $"entry {index} is at offset {offset}, which is beyond the largest log segment");
         if (index < _firstIndex || index > _firstIndex + _positions.Count) _firstIndex = index;
         CollectionsMarshal.SetCount(_positions, (int)(index - _firstIndex));
         _positions.Add((segment << OffsetBits) | offset);

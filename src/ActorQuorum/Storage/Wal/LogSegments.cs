@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core;
 
 namespace ActorQuorum.Durability.Wal;
 
@@ -36,6 +37,9 @@ internal sealed class LogSegments(string directory)
     /// <param name="tails">The durable end of each group's log.</param>
     public IReadOnlyList<string> TakeUnneeded(IReadOnlyDictionary<int, GroupLogState> tails)
     {
+        Invariant.Check(
+            Closed.Length == _segments.Count - 1,
+            $"{Closed.Length} of the log's {_segments.Count} segments are closed, but exactly the last one must be open");
         int first = _segments.Count - 1;
         while (first > 0 && !CanBeFirst(_segments[first], tails))
             first--;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
 
@@ -33,6 +34,10 @@ internal sealed class MemoryLog : ILogStore
                 SizeBytes += entry.SizeBytes;
                 _sizes.Add(entry.SizeBytes);
             }
+
+            Invariant.Check(
+                _base + _sizes.Count == persist.LastIndex,
+                $"the log in memory ends at entry {_base + _sizes.Count}, but the Raft core's log at {persist.LastIndex}");
         }
     }
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform.Files;
 
@@ -38,6 +39,7 @@ internal sealed partial class WriteAheadLog
     /// </summary>
     private void AddMark(RecordKind kind)
     {
+        Invariant.Check(_buffer.Count == 0, $"a sync mark was added behind {_buffer.Count} unwritten bytes of the log");
         FlushFile();
         _buffer.Add(kind, new SyncMark(_segment, _syncedBytes, _file.Length));
         AppendBuffer();

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Files;
@@ -294,6 +295,11 @@ internal sealed partial class WriteAheadLog(
             _buffer.Add(persist.Group, entry);
             tail.Apply(entry);
         }
+
+        // The results above are ignored because the batch was validated, so both ends of the log must agree again.
+        Invariant.Check(
+            tail.LastIndex == persist.LastIndex,
+            $"the written log of group {persist.Group} ends at entry {tail.LastIndex}, but the validated one at {persist.LastIndex}");
     }
 
     /// <summary>Moves the start of a group's log to a snapshot's position. Returns an error message, or null.</summary>
