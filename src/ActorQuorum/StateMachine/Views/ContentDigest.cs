@@ -3,7 +3,6 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;

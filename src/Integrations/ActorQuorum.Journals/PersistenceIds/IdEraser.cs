@@ -1,5 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Etcd;
 using ActorQuorum.JournalFormats;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
