@@ -5,7 +5,6 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Node.Instances;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Replicas;

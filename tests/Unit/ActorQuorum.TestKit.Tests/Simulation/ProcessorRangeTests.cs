@@ -1,7 +1,6 @@
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 

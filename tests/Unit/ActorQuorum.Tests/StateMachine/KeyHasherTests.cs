@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.Values;

@@ -3,7 +3,6 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Lsm;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Tests.StateMachine;
