@@ -1,6 +1,6 @@
 using ActorQuorum.Processors;
+using ActorQuorum.StateMachine;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
@@ -38,7 +38,7 @@ public sealed class ProcessorRangeTests
         fixture.Log("all");
         fixture.Warnings.Clear();
 
-        node.InstalledRelease = SimulatedReleases.Newer;
+        node.InstalledRelease = CommandSet.Current;
         fixture.Restart(node);
 
         node.Content["total"].ShouldBe("1000");
