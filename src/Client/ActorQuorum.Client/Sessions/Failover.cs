@@ -168,8 +168,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
 
     private bool CanRetry(CallFailedException failure) => failure.Failure switch
     {
-        CallFailure.NotSent or CallFailure.NotAccepted => true,
-        CallFailure.WrongEndpoint => !IsStream,
+        CallFailure.NotSent or CallFailure.NotAccepted or CallFailure.WrongEndpoint => true,
         CallFailure.Unavailable or CallFailure.ResponseLost => rules.RetryMode != RetryMode.AfterNoEffect,
         _ => false,
     };
@@ -246,9 +245,9 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
 
         var pause = (_backoff ??= Backoff.Quick()).Next();
 
-        // A stream continues until its timeout. A write with an unknown outcome continues while there is time for the pause and an attempt.
-        // Any other call continues only if a retry could help and a whole round fits.
-        var continues = IsStream ? Elapsed <= Limit
+        // A stream continues until its timeout, unless an endpoint has rejected it. A write with an unknown outcome continues while there
+        // is time for the pause and an attempt. Any other call continues only if a retry could help and a whole round fits.
+        var continues = IsStream ? round.Rejection is null && Elapsed <= Limit
             : InDoubtFailure is not null ? Elapsed + (2 * pause) < Limit
             : MayRetrySucceed(round, earlierOutage) && HasTimeForRound(round, pause, isFirst: earlierOutage is null);
         return continues ? new FailoverStep.Pause(pause) : new FailoverStep.GiveUp(CreateFinalFailure());

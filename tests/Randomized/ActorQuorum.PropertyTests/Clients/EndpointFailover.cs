@@ -43,8 +43,7 @@ internal sealed class EndpointFailover(Random random)
     private async Task LeaveOneAsync()
     {
         using var client = await ConnectAsync(random.Next(2, 5));
-        var conditions = Enum.GetValues<NodeCondition>().Where(next => _kind != RetryMode.Stream || next != NodeCondition.Forbidding);
-        foreach (var node in client.Nodes) node.Condition = random.Pick(conditions.ToList());
+        foreach (var node in client.Nodes) node.Condition = random.Pick(Enum.GetValues<NodeCondition>());
         random.Pick(client.Nodes).Condition = NodeCondition.Healthy;
         var silent = client.Nodes.Count(node => node.Condition is NodeCondition.Hung or NodeCondition.Slow);
         await client.RequireServiceAsync(_kind, silent + 0.1);
@@ -58,6 +57,8 @@ internal sealed class EndpointFailover(Random random)
         using var client = await ConnectAsync(random.Next(1, 4));
         client.SetAll(NodeCondition.Down);
         random.Pick(client.Nodes).Condition = NodeCondition.Slow;
+
+        // A stream does not open on a node that is this slow (docs/reference/client-failover.md, "Limitations").
         await client.RequireServiceAsync(_kind == RetryMode.Stream ? RetryMode.Idempotent : _kind, client.Nodes.Length == 1 ? 1.4 : 3.7);
     }
 
@@ -66,6 +67,8 @@ internal sealed class EndpointFailover(Random random)
     {
         var isNew = random.OneIn(3);
         using var client = isNew ? new(random, random.Next(1, 4)) : await ConnectAsync(random.Next(1, 4));
+
+        // A call to a single address is sent without a probe, so a hung node leaves its outcome unknown.
         var mayHang = isNew || client.Nodes.Length > 1 || _kind == RetryMode.Stream;
         var condition = random.Pick(NodeCondition.Down, NodeCondition.Leaderless, mayHang ? NodeCondition.Hung : NodeCondition.Down);
         client.SetAll(condition);
@@ -76,8 +79,11 @@ internal sealed class EndpointFailover(Random random)
         if (condition != NodeCondition.Hung && random.OneIn(2))
         {
             client.Nodes[^1].Condition = NodeCondition.Healthy;
+            
+            // A call ends early if no time is left to wait at each node without a leader again (docs/reference/client-failover.md).
             if (condition == NodeCondition.Down || client.Nodes.Length == 1) (await call).RequireSuccess(3.2);
-            await call;
+            else if ((await call).Error is null) (await call).RequireSuccess(seconds);
+            else (await call).RequireFailure(CallFailure.NoQuorum, seconds);
             return;
         }
 
@@ -96,7 +102,10 @@ internal sealed class EndpointFailover(Random random)
         var condition = random.Pick(NodeCondition.WrongTls, NodeCondition.WrongTls, NodeCondition.Forbidding, NodeCondition.Down);
         using var client = await ConnectAsync(random.Next(1, 4), triesOnce: condition == NodeCondition.Down);
         client.SetAll(condition);
-        var call = client.CallAsync(SessionFixture.CreateRules(_kind == RetryMode.Stream ? RetryMode.Idempotent : _kind));
+        
+        // Only a rejection ends a stream before its timeout.
+        var kind = _kind == RetryMode.Stream && condition != NodeCondition.Forbidding ? RetryMode.Idempotent : _kind;
+        var call = client.CallAsync(SessionFixture.CreateRules(kind));
         if (condition == NodeCondition.WrongTls && random.OneIn(2))
         {
             await PassAsync(0.009);
