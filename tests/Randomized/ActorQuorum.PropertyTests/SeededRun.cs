@@ -68,7 +68,7 @@ internal sealed record SeededRun(string Kind, string Name, string Property, stri
             RunHosts),
         Create("decisions", 4, () => new ProjectionControlTests().Random_decisions_leave_the_view_that_they_promise),
         new("constant", 4, "Broadcast election has at most one leader",
-            seed => new VotingSimulationRun(new() { Seed = seed }).Execute()),
+            seed => new VotingSimulationRun(new() { Seed = seed, Nodes = 1 + (int)(seed % 6) }).Execute()),
         Create("access-control-model", 4, () => new AccessControlTests().Only_permitted_requests_are_served),
         Create("leaderless-access", 12, () => new OutdatedUsersTests().A_member_without_a_leader_revives_no_access),
         Create("replayed-revocations", 2,

@@ -10,7 +10,7 @@ namespace ActorQuorum.TestKit.Voting;
 /// </summary>
 public sealed class VotingSimulationRun
 {
-    private const double SettleSeconds = 40;
+    private static readonly TimeSpan s_settleTime = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan s_restartInterval = TimeSpan.FromMilliseconds(500);
     private readonly VotingSimulationOptions _options;
     private readonly SplitMix64 _random;
@@ -51,15 +51,27 @@ public sealed class VotingSimulationRun
         var nemesis = new VotingNemesis(Cluster, _options.Seed, _options.Faults, Configure);
         Cluster.Simulation.RunFor(_options.Duration);
         nemesis.Stop();
+        RequireMasterOfMajority();
         var settleTime = Settle(nemesis);
         Cluster.Coverage.Messages = Cluster.Network.SentBy.Values.Sum();
         return new(_options.Seed, Cluster.Simulation.Trace.Hash, Cluster.Now, settleTime, Cluster.Simulation.Steps, Cluster.Coverage);
     }
 
+    /// <summary>Before the stopped nodes are started again, a majority that is still running must elect a master by itself.</summary>
+    private void RequireMasterOfMajority()
+    {
+        if (Cluster.Simulation.RunUntil(() => Cluster.Masters.Any() || !Cluster.Running.Any(HasMajority), s_settleTime)) return;
+        throw new GuaranteeViolationException(
+            "Liveness", $"a majority has elected no master within {s_settleTime.TotalSeconds} virtual seconds\n{Cluster.Describe()}");
+
+        bool HasMajority(SimulatedVoter voter) =>
+            2 * Cluster.Running.Count(other => voter.Core.Roster.Contains(other.Self!.Id)) > voter.Core.Roster.Members.Length;
+    }
+
     private TimeSpan Settle(VotingNemesis nemesis)
     {
         var from = Cluster.Now;
-        while (Cluster.Now - from < TimeSpan.FromSeconds(SettleSeconds))
+        while (Cluster.Now - from < s_settleTime)
         {
             nemesis.StartMissing();
             if (Cluster.Simulation.RunUntil(IsSettled, s_restartInterval)) return Cluster.Now - from;
@@ -67,7 +79,7 @@ public sealed class VotingSimulationRun
 
         throw new GuaranteeViolationException(
             "Liveness",
-            $"no agreement on one master within {SettleSeconds} virtual seconds after the faults ended\n{Cluster.Describe()}");
+            $"no agreement on one master within {s_settleTime.TotalSeconds} virtual seconds after the faults ended\n{Cluster.Describe()}");
     }
 
     private long _nextCheckStep;
