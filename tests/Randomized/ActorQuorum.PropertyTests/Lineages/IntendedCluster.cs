@@ -57,7 +57,10 @@ internal sealed class IntendedCluster
     /// <summary>Whether the cluster was bootstrapped by accident, after a disk was lost.</summary>
     public bool IsAccident => Origin.Number > 0;
 
-    /// <summary>Whether a member has started from an old file backup, after which a member may stop to protect its newer data.</summary>
+    /// <summary>
+    /// Whether file backups have left the cluster without a majority of original directories. That breaks the first assumption of
+    /// docs/reference/key-value-store.md, so a member may stop to protect its newer data.
+    /// </summary>
     public bool WasRolledBack { get; set; }
 
     /// <summary>For each cluster that had replaced this one, when the operator first put this cluster's files back afterwards.</summary>

@@ -51,7 +51,9 @@ internal sealed class OperatorConsole(Datacenter datacenter, SplitBrainOracle or
         {
             machine.Mount(FileBackups[machine].Copy(datacenter.NextSeed()));
             var cluster = machine.Directory.Cluster!;
-            cluster.WasRolledBack = true;
+            var originals = datacenter.Machines.Count(
+                other => other.Directory is { CanVote: true, IsCopy: false } directory && directory.Cluster == cluster);
+            cluster.WasRolledBack |= 2 * originals <= datacenter.Machines.Length;
             var areAllRolledBack = FileBackups.All(backup => backup.Value.Cluster != cluster || machines.Contains(backup.Key));
             if (!areAllRolledBack) continue;
             foreach (var successor in datacenter.Clusters.Where(other => other != cluster && other.Continues(cluster)))

@@ -18,6 +18,7 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
     /// <summary>Enough that the applications' own writes do not let the revision catch up before all of them have reconnected.</summary>
     private const int LostRevisions = 30;
 
+    private static readonly TimeSpan s_pauseTime = TimeSpan.FromSeconds(3);
     private static readonly QuorumLockOptions s_lockOptions = new() { TimeToLive = TimeSpan.FromSeconds(15), Holder = "holder" };
 
     private readonly List<DirectoryCopy[]> _backups = [];
@@ -43,7 +44,7 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
     [PropertyTest("rollbacks", 24)]
     public static void Run(ulong seed)
     {
-        var nodes = seed % 5 == 0 ? 1 : seed % 7 == 0 ? 5 : 3;
+        var nodes = seed % 5 == 0 ? 1 : (seed % 7) switch { 0 => 5, 2 => 2, _ => 3 };
         new RollbackProperties(new(nodes, seed), (Scenario)(seed % 6)).Run();
     }
 
@@ -92,7 +93,7 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
         var term = cluster.RunUntilLeader().Term;
         cluster.RunFor(TimeSpan.FromSeconds(3));
         if (_losesEvents) WriteAndAwaitReaders();
-
+        if (scenario == Scenario.MinorityFromFiles && cluster.Nodes.Count > 2) RestoreBesidePausedLeader();
         Apply(scenario);
         CheckFirstWriteNotices(idle);
         if (scenario == Scenario.AllFromDisks) cluster.RunFor(TimeSpan.FromSeconds(3));
@@ -123,14 +124,60 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
             node.HasCopiedFiles = step != Scenario.AllFromDisks;
         }
 
-        foreach (var node in cluster.Nodes)
+        // Sometimes the smallest majority of originals must commit a write before the other members start.
+        var startsMajorityFirst = 2 * copiedCount < cluster.Nodes.Count && cluster.Random.Next(2) == 0;
+        foreach (var (index, node) in (startsMajorityFirst ? cluster.Nodes.Reverse() : cluster.Nodes).Index())
         {
             cluster.RunFor(TimeSpan.FromMilliseconds(cluster.Random.Next(300)));
             cluster.Restart(node);
+            if (startsMajorityFirst && index == cluster.Nodes.Count / 2) PutOnLeader("majority");
         }
 
         if (cluster.Random.Next(2) == 0) CrashLeader();
         cluster.RunUntilLeader();
+    }
+
+    /// <summary>
+    /// A paused leader misses an election and a write, and then meets only members that were restored from older files. Together they are
+    /// a majority, but they must neither commit nor confirm a read.
+    /// </summary>
+    private void RestoreBesidePausedLeader()
+    {
+        cluster.RunUntilConverged();
+        var former = cluster.RunUntilLeader();
+        var backups = cluster.Nodes.Where(node => node != former).Select(node => (Node: node, Files: node.CopyDirectory())).ToList();
+        var resumesAt = cluster.Now + s_pauseTime;
+        cluster.Isolate(former);
+        cluster.Pause(former, s_pauseTime);
+        cluster.RunUntil(() => cluster.Leader is { } leader && leader != former, "the other members elect a leader");
+        PutOnLeader("missed");
+
+        cluster.Invariants.AllowForks();
+        foreach (var (node, _) in backups) cluster.Crash(node);
+        cluster.RunFor(resumesAt - cluster.Now - TimeSpan.FromMilliseconds(100));
+        foreach (var (node, files) in backups.Take(cluster.Nodes.Count / 2))
+        {
+            cluster.RestoreCopy(node, files);
+            node.HasCopiedFiles = true;
+            cluster.Restart(node);
+        }
+
+        cluster.Heal();
+        SimulatedRequest[] requests = [cluster.Get(former, "missed"), cluster.Put(former, "later", "")];
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        Check(!requests.Any(request => request.Result is { IsSuccess: true }), "CopiesCompleteNoQuorum", "the former leader has served");
+
+        foreach (var (node, _) in backups.Skip(cluster.Nodes.Count / 2)) cluster.Restart(node);
+        cluster.RunUntil(() => cluster.Nodes.All(node => !node.HasCopiedFiles), "the copies have caught up");
+        cluster.RunUntilConverged();
+        Check(cluster.Nodes.All(node => node.Content.ContainsKey("missed")), "AcknowledgedWritesSurvive", "a member lacks the write");
+    }
+
+    private void PutOnLeader(string key)
+    {
+        var put = cluster.Put(cluster.RunUntilLeader(), key, "");
+        cluster.RunUntilEnded(put);
+        Check(put.Result is { IsSuccess: true }, "OriginalsServe", $"the put of '{key}' has failed: {put.Message}");
     }
 
     private void CrashLeader()
@@ -190,6 +237,8 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
     {
         var term = cluster.RunUntilLeader().Term;
         Check(term < 1_000_000_000, "CopiesDoNotLookRecovered", $"expected a term below 10^9, found {term}");
+        
+        // Tokens can repeat after a rollback of whole disks (docs/reference/key-value-store.md, "Assumptions").
         if (scenario == Scenario.AllFromDisks) return;
         Check(token > oldToken && term > oldTerm, "TokensRise", $"token {oldToken} and term {oldTerm} became {token} and {term}");
         if (scenario is Scenario.Restart or Scenario.MinorityFromFiles)
