@@ -41,7 +41,8 @@ internal sealed class ClientRun
 
     /// <summary>Runs a seed. The result has only types of .NET, so that a test can get it from a build with a bug.</summary>
     /// <returns>The violated guarantee or null, and a description of the run.</returns>
-    public static (string? Violated, string Report) Execute(ulong seed) => Execute(seed, nodes: 3, run => run.Run());
+    public static (string? Violated, string Report) Execute(ulong seed) =>
+        Execute(seed, nodes: (seed % 8) switch { 4 => 2, 7 => 1, _ => 3 }, run => run.Run());
 
     /// <summary>Does the same with five nodes, many callers, and faults that overlap.</summary>
     public static (string? Violated, string Report) ExecuteStorm(ulong seed) => Execute(seed, nodes: 5, run => run.RunStorm());
@@ -124,10 +125,10 @@ internal sealed class ClientRun
         var displaced = Pick(_cluster.Nodes);
         _cluster.TraceFault($"a second cluster ({kind}) takes the address of {displaced.Name}");
         _entrance.ForeignNodes[displaced.Name] = stranger;
+        if (_cluster.Nodes.Count == 1) _excuses.Add(client: null, TimeSpan.FromHours(1));
 
         if (Pick([true, false]))
         {
-            _excuses.Add(client: null, s_fault + s_return);
             Restart(_cluster.Nodes, s_fault);
         }
         else
@@ -135,8 +136,8 @@ internal sealed class ClientRun
             foreach (var node in _cluster.Nodes) Restart([node], TimeSpan.FromSeconds(1));
         }
 
-        // With one address, a new client has nothing to compare.
-        if (_entrance.Kind == ClientRouterKind.Direct) AddService();
+        // A new client chooses the cluster at most of its addresses, so it needs three (docs/reference/client-failover.md, "Limitations").
+        if (_entrance.Kind == ClientRouterKind.Direct && _cluster.Nodes.Count > 2) AddService();
         _cluster.RunFor(s_calm);
         if (CountKeys(stranger.Node) != keys)
             throw new GuaranteeViolationException("ClientsStayWithTheirCluster", "a write has taken effect on the second cluster");
@@ -146,10 +147,16 @@ internal sealed class ClientRun
 
     private void Restart(IReadOnlyList<SimulatedNode> nodes, TimeSpan downtime)
     {
+        ExcuseIfNoQuorumRemains(nodes.Count, downtime);
         foreach (var node in nodes) _cluster.Crash(node);
         _cluster.RunFor(downtime);
         foreach (var node in nodes) _cluster.Restart(node);
         _cluster.RunFor(Excuses.MaxSearch);
+    }
+
+    private void ExcuseIfNoQuorumRemains(int failedNodes, TimeSpan duration)
+    {
+        if (2 * failedNodes >= _cluster.Nodes.Count) _excuses.Add(client: null, duration + s_return);
     }
 
     private T Pick<T>(IReadOnlyList<T> choices) => choices[_cluster.Random.Next(choices.Count)];
@@ -189,6 +196,7 @@ internal sealed class ClientRun
 
     private void CutNode()
     {
+        ExcuseIfNoQuorumRemains(failedNodes: 1, s_fault);
         _cluster.Isolate(Pick(_cluster.Nodes));
         RunDuringFault();
         _cluster.Heal();
@@ -196,20 +204,18 @@ internal sealed class ClientRun
 
     private void PauseNode()
     {
+        ExcuseIfNoQuorumRemains(failedNodes: 1, s_fault);
         _cluster.Pause(Pick(_cluster.Nodes), s_fault);
         RunDuringFault();
     }
 
     private void CrashNode() => Crash([Pick(_cluster.Nodes)]);
 
-    private void LoseQuorum()
-    {
-        _excuses.Add(client: null, s_fault + s_return);
-        Crash([.. _cluster.Nodes.Except([Pick(_cluster.Nodes)])]);
-    }
+    private void LoseQuorum() => Crash([.. _cluster.Nodes.Except([Pick(_cluster.Nodes)])]);
 
     private void Crash(SimulatedNode[] nodes)
     {
+        ExcuseIfNoQuorumRemains(nodes.Length, s_fault);
         foreach (var node in nodes) _cluster.Crash(node);
         RunDuringFault();
         foreach (var node in nodes) _cluster.Restart(node);

@@ -37,7 +37,11 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         var restored = cluster.RestoreBackup(cluster.Nodes[0], _backup!);
         restored.Start();
         clusters.Replace(_cluster, restored);
-        cluster.RunUntil(() => restored.Level == Platform.FeatureLevel.Current && restored.Role == Role.Leader, "the restored node leads");
+        
+        // A backup from a full disk contains the alarm NOSPACE, which clears a few seconds after the start.
+        cluster.RunUntil(
+            () => restored.Level == Platform.FeatureLevel.Current && restored.Role == Role.Leader && !restored.View.Alarms.HasNoSpace,
+            "the restored node accepts writes");
         clusters.Start("operator", program => () => IsDone ? Task.CompletedTask : CheckAsync(program));
     }
 

@@ -18,8 +18,6 @@ namespace ActorQuorum.Proofs.JournalClusters;
 /// </summary>
 internal sealed class ClusterSet
 {
-    private const int Nodes = 3;
-
     private static readonly string[] s_names = [JournalMap.FirstClusterName, "b", "c", "d"];
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(400);
 
@@ -89,7 +87,8 @@ internal sealed class ClusterSet
         var random = new SplitMix64(seed ^ 0xF11E_5E75);
         var hasValueFiles = !random.OneIn(3);
         var hasIndexFiles = hasValueFiles && random.OneIn(2);
-        return new(CommandSet.Current, Nodes, seed, Configure, simulation: simulation);
+        var nodes = random.OneIn(4) ? random.Pick(1, 2) : 3;
+        return new(CommandSet.Current, nodes, seed, Configure, simulation: simulation);
 
         NodeOptions Configure(NodeOptions node)
         {

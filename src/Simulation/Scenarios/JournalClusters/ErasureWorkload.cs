@@ -27,7 +27,8 @@ internal sealed class ErasureWorkload(ClusterSet clusters, EventLedger ledger)
     });
 
     /// <summary>
-    /// Each attempt uses a new persistence ID, because a write that failed with an unknown outcome could still arrive after the erasure.
+    /// Each attempt uses a new persistence ID, because a write that failed with an unknown outcome could still arrive after the erasure
+    /// (docs/reference/journal.md, "Errors").
     /// </summary>
     private async Task EraseAsync(JournalProgram program, JournalRouter router)
     {

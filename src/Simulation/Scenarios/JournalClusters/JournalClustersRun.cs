@@ -29,6 +29,7 @@ internal sealed class JournalClustersRun
 {
     private const double SettleSeconds = 120;
 
+    /// <summary>The faults of even seeds, which thereby meet more often. Odd seeds choose from all faults.</summary>
     private static readonly ImmutableArray<FaultKind> s_faults =
     [
         FaultKind.Crash, FaultKind.PowerLoss, FaultKind.Partition, FaultKind.OneWayCut, FaultKind.Loss, FaultKind.Delay, FaultKind.Pause,
@@ -76,7 +77,7 @@ internal sealed class JournalClustersRun
     /// <exception cref="GuaranteeViolationException">The journal violated a guarantee.</exception>
     public void Execute()
     {
-        var faults = _options.Faults.Intersect(s_faults).ToList();
+        var faults = _options.Faults.Intersect(_options.Seed % 2 == 0 ? s_faults : Nemesis.All).ToList();
         var nemeses = _clusters.All.Select((cluster, i) => new Nemesis(cluster, (_options.Seed * 4) + (ulong)i, faults)).ToList();
         _writers.Start();
         _projections.Start();
@@ -127,7 +128,9 @@ internal sealed class JournalClustersRun
         _projections.IsStopping = true;
         RunUntil(_projections.FindMissing);
         _clusters.StopPrograms();
-        if (!_restore.HasBackup) return;
+        // The cluster may have had no leader at the time that was chosen for its backup.
+        if (!_restore.HasBackup) _restore.SaveBackup();
+        RunUntil(() => _restore.HasBackup ? null : "no backup is saved");
         _restore.Begin();
         RunUntil(() => _restore.IsDone ? null : "the restored cluster is not accepted");
     }

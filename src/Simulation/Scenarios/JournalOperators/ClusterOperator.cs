@@ -9,9 +9,14 @@ namespace ActorQuorum.Proofs.JournalOperators;
 /// at a new address), and runs copies of the journal next to the original.
 /// </summary>
 /// <remarks>
-/// It obeys two documented rules about the routing map, which assigns persistence IDs to clusters. It never restores the cluster
-/// <c>first</c> to a time before that cluster had a map, and it never restores a single cluster if the newest version of the map would be
-/// lost.
+/// It leaves out three restores that concern the routing map, which assigns persistence IDs to clusters:
+/// <list type="bullet">
+/// <item>The cluster <c>first</c> never returns to a time before it had a map, because the applications name no other cluster
+/// (docs/reference/journal-clusters.md, "A backup of <c>first</c> from before the journal grew").</item>
+/// <item>The last copy of the map's newest version is never lost, because the journal could forget a cluster that this class still uses.
+/// </item>
+/// <item>A cluster is not restored while it is being added, because it cannot be accepted before the map lists it.</item>
+/// </list>
 /// </remarks>
 internal sealed class ClusterOperator(OperatorRunContext context)
 {
@@ -103,14 +108,15 @@ internal sealed class ClusterOperator(OperatorRunContext context)
 
     private async Task RestoreAsync()
     {
-        if (!_allowsRestores || _backups.Count == 0 || _adding is not null) return;
+        if (!_allowsRestores || _backups.Count == 0 ) return;
         var (name, log, versions) = context.Random.Pick(_backups);
+        if (name == _adding) return;
         var others = context.Addresses.Where(other => other.Key != name).Select(other => GetVersions(Network.Clusters[other.Value]))
             .ToList();
         var current = GetVersions(Network.Clusters[context.Addresses[name]]);
 
-        // Apply the two rules from the class remarks. For each key prefix, the current version of the map must survive in the backup or on
-        // another cluster. And the first cluster must not go back from having a map to having none (version zero).
+        // For each key prefix, the current version of the map must survive in the backup or on another cluster. And the first cluster must
+        // not go back from having a map to having none (version zero).
         var keepsMap = current.Index().All(now => others.Append(versions).Max(kept => kept[now.Index]) >= now.Item);
         if (!keepsMap || (name == JournalMap.FirstClusterName && versions.Zip(current).Any(pair => pair is (0, > 0)))) return;
 

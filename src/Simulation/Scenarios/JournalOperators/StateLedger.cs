@@ -23,7 +23,10 @@ internal sealed class StateLedger
 
     public int Restores { get; private set; }
 
-    /// <summary>The events that a restore brought back. A projection may have passed their offsets while they were missing.</summary>
+    /// <summary>
+    /// The events that a restore brought back (docs/reference/journal-clusters.md, "Restoring one cluster"). A projection may have passed
+    /// their offsets while they were missing.
+    /// </summary>
     public HashSet<int> Resurrected { get; } = [];
 
     /// <summary>The acknowledged events that no operator command has affected since, although their actors may have deleted them.</summary>

@@ -99,7 +99,9 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
 
         // These errors are expected: a lease can expire before its put arrives, and a retried grant, revocation or compaction may already
         // have been applied.
-        var isExpected = result.IsSuccess || request is CompactionRequest || result.Error!.Contains("lease");
+        var isExpected = result.Error is null or EtcdErrors.NoSuchLease
+            || (request is LeaseGrantRequest && result.Error == Rejection.LeaseExists.Error)
+            || (request is CompactionRequest && result.Error == Rejection.Compacted.Error);
         if (!isExpected) throw new GuaranteeViolationException("ValidRequestsSucceed", $"a {request.Descriptor.Name}: {result.Error}");
     }
 

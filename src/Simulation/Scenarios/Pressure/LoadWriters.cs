@@ -146,7 +146,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
         if (FreesSpace(operation))
         {
             // The rejection is allowed if, shortly before the request, another application had almost filled a disk while no majority of
-            // the members was healthy (LowSpaceAt).
+            // the members was healthy (LowSpaceAt). See docs/reference/capacity.md, "A full store".
             var isExcused = faults.LowSpaceAt >= sentAt - s_propagationDelay;
             if (!isExcused) context.Report("FreeingNeedsNoSpace", $"a request that frees space is refused: {LastFailure}");
             return;

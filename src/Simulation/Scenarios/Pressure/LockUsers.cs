@@ -13,7 +13,10 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long lock failures are tolerated after a fault, because the client may be connected to the affected member.</summary>
+    /// <summary>
+    /// How long lock failures are tolerated after a fault. A client of the affected member can need five seconds to find another one
+    /// (docs/reference/client-failover.md), which is the whole TTL of these locks.
+    /// </summary>
     private static readonly TimeSpan s_faultGracePeriod = 2 * s_timeToLive;
 
     private bool _isStopping;

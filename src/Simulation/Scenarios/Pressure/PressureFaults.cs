@@ -69,7 +69,9 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
             _cluster.Network.SlowMember = (_victim.Id, PressureSettings.SegmentBytes * context.Random.PickPowerOfTwo(3));
         if (_shape.Has(AdverseCondition.SharedDisk)) Schedule(ShareDisks);
         if (_shape.Has(AdverseCondition.Crashes)) Schedule(Crash);
-        if (_shape.Has(AdverseCondition.IndexDamage)) Schedule(CorruptIndex);
+        
+        // The only member cannot repair its data without an operator (docs/operate/corruption.md).
+        if (_shape.Has(AdverseCondition.IndexDamage) && _cluster.Nodes.Count > 1) Schedule(CorruptIndex);
         SampleRegularly();
     }
 
@@ -107,13 +109,14 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
 
     private void Sample()
     {
+        var minority = (_cluster.Nodes.Count - 1) / 2;
         var down = _cluster.Nodes.Count(node => !node.IsRunning);
         var lowOnSpace = _sharedDiskNodes.Count(node => node.IsRunning && node.Disk.GetFreeBytes("") < Reserve / 4);
         var isVictimWeak = _cluster.Network.SlowMember is not null || _victim.Values.WasCorrupted;
-        if (down > 0 || isVictimWeak || _sharedDiskNodes.Count > 1) DisturbedAt = context.Now;
+        if (down > 0 || isVictimWeak || _sharedDiskNodes.Count > minority) DisturbedAt = context.Now;
         var unhealthy = _cluster.Nodes.Count(node => !node.IsRunning || IsShared(node) || (isVictimWeak && node == _victim));
-        if (unhealthy > 1 && _sharedDiskNodes.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) LowSpaceAt = context.Now;
-        if (down > 0 && down + lowOnSpace > 1) LackedMajorityAt = context.Now;
+        if (unhealthy > minority && _sharedDiskNodes.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) LowSpaceAt = context.Now;
+        if (down > 0 && down + lowOnSpace > minority) LackedMajorityAt = context.Now;
     }
 
     /// <summary>

@@ -33,7 +33,9 @@ internal sealed class ServiceProbes(PressureContext context, PressureFaults faul
 
         // Delete a key that does not exist, so that the probe creates no revision. The run later compacts at the latest revision, and the
         // probe must not move that.
-        Start(new("DeletesAreServed", "delete", node => _cluster.Delete(node, MissingKey), () => faults.LowSpaceAt));
+        Start(new(
+            "DeletesAreServed", "delete", node => _cluster.Delete(node, MissingKey),
+            () => new[] { faults.LowSpaceAt, faults.LackedMajorityAt }.Max()));
     }
 
     private void Start(Probe probe)

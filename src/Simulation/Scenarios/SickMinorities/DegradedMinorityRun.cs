@@ -34,13 +34,6 @@ internal sealed class DegradedMinorityRun
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(700);
     private static readonly TimeSpan s_secondFaultDuration = TimeSpan.FromSeconds(12);
 
-    /// <summary>
-    /// The faults for the second phase. File descriptor exhaustion is excluded, because the member then reports an SSTable that it cannot
-    /// open as corrupt, which the invariants forbid.
-    /// </summary>
-    private static readonly Degradation[] s_secondFaults =
-        [.. Enum.GetValues<Degradation>().Where(kind => kind != Degradation.NoDescriptors)];
-
     private readonly ProgramSet _programs;
     private readonly List<DegradedMember> _degraded = [];
     private readonly ReturnMonitor _returns;
@@ -148,7 +141,7 @@ internal sealed class DegradedMinorityRun
     {
         _shouldClientsStop = true;
         RunFor(MaxOutage);
-        var second = new DegradedMember(Cluster, _programs.Random.Pick(healthy), _programs.Random, s_secondFaults);
+        var second = new DegradedMember(Cluster, _programs.Random.Pick(healthy), _programs.Random, Enum.GetValues<Degradation>());
         healthy.Remove(second.Node);
         _degraded.Add(second);
         second.Begin(_programs.Random.Between(s_secondFaultDuration / 2, 1.5 * s_secondFaultDuration));

@@ -37,7 +37,7 @@ internal sealed class CrowdWorkload(Service service)
             }
             catch (QuorumException e)
             {
-                service.Check(service.UndisturbedTime <= Excuses.MaxSearch, "ClientsFindTheQuorum", e.Message);
+                service.CheckIsExcused(e);
             }
         }
 

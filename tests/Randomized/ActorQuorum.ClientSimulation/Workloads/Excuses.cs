@@ -25,5 +25,6 @@ internal sealed class Excuses(SimulatedCluster cluster)
 
     /// <summary>Returns for how long a client has been able to reach a quorum.</summary>
     public TimeSpan GetReachableTime(string client) =>
-        cluster.Now - _outages.FindLast(outage => outage.Client is null || outage.Client == client).Until;
+        cluster.Now
+        - _outages.Where(outage => outage.Client is null || outage.Client == client).Select(outage => outage.Until).DefaultIfEmpty().Max();
 }

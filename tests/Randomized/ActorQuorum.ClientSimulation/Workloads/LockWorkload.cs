@@ -58,8 +58,9 @@ internal sealed class LockWorkload(LockKind kind)
                 while (!held.Lost.IsCancellationRequested) await service.PauseAsync(200);
                 service.Check(service.ReachableTime <= Excuses.MaxSearch, "LocksAreKept", "it has lost its lock");
             }
-            catch (QuorumException)
+            catch (QuorumException e)
             {
+                service.CheckIsExcused(e);
                 await service.PauseAsync(500);
             }
         }
@@ -76,9 +77,9 @@ internal sealed class LockWorkload(LockKind kind)
                 var work = TimeSpan.FromSeconds(random.Next(4) == 0 ? 20 : 0.3);
                 await TryWorkAsync(service, TimeSpan.FromSeconds(random.Next(4)), work);
             }
-            catch (QuorumException)
+            catch (QuorumException e)
             {
-                // The other workload checks that calls succeed.
+                service.CheckIsExcused(e);
             }
 
             await service.PauseAsync(1000);

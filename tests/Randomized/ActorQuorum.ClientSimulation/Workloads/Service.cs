@@ -33,6 +33,9 @@ internal sealed record Service(ProgramContext Program, QuorumClient Client, Quor
         if (!holds) throw new GuaranteeViolationException(guarantee, $"{Name}: {problem}");
     }
 
+    /// <summary>A call may fail only if its client has recently been unable to reach a quorum.</summary>
+    public void CheckIsExcused(QuorumException error) => Check(UndisturbedTime <= Excuses.MaxSearch, "ClientsFindTheQuorum", error.Message);
+
     /// <summary>Starts a task whose exception fails the run.</summary>
     public void Start(Func<Service, Task> work) => _ = GuardAsync(work(this), SimulatedProcess.Current);
 
