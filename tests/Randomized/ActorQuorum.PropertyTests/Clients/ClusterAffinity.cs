@@ -29,7 +29,7 @@ internal sealed class ClusterAffinity(Random random)
         }
     });
 
-    /// <summary>Both clusters are etcd, or neither is.</summary>
+    /// <summary>Both clusters are etcd, or neither is (docs/reference/client-failover.md, "Limitations").</summary>
     private SessionFixture CreateClient(int addresses)
     {
         var client = new SessionFixture(random, addresses);

@@ -22,6 +22,8 @@ internal sealed class LeaderlessWrites
     {
         _cluster = new(3, seed);
         _cluster.RunUntilLeader();
+
+        // A proxy is left out, because its own error can leave the outcome of a write unknown (docs/reference/client-failover.md).
         _routerKind = Random.Pick(ClientRouterKind.Direct, ClientRouterKind.Direct, ClientRouterKind.Balancer, ClientRouterKind.Name);
         _timeout = TimeSpan.FromSeconds(Random.Pick(2, 5, 10));
         _program = _cluster.StartProgram("client");

@@ -1,6 +1,7 @@
 using ActorQuorum.Client;
 using ActorQuorum.Copies;
 using ActorQuorum.Locks;
+using ActorQuorum.PropertyTests.JournalReaders;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
@@ -24,6 +25,7 @@ internal sealed class RepeatedFaults
     private readonly QuorumClient _client;
     private readonly List<long> _delivered = [];
     private readonly List<string> _faults = [];
+    private readonly Dictionary<string, Task> _writes = [];
     private int _lastKey;
     private bool _isWriting;
 
@@ -62,6 +64,7 @@ internal sealed class RepeatedFaults
             Check.That(IsCopyComplete(), "a local copy catches up", (revisions.Count, _faults));
             Check.SameItems([], stored.Where(entry => entry.Version > 1).Select(entry => $"{entry.Key} was written twice"), _faults);
 
+            CheckWrites([.. stored.Select(entry => $"{entry.Key}")]);
             Check.That(!waiter.IsCompleted, "a waiter waits while the lock is held", (waiter.Exception, _faults));
             _cluster.Run(_ => held.ReleaseAsync());
             _cluster.RunUntil(() => waiter.IsCompleted, "the waiter gets the released lock", withinSeconds: 15);
@@ -126,7 +129,17 @@ internal sealed class RepeatedFaults
 
     private async Task WriteAsync(QuorumStore store)
     {
-        // The outcome of a write does not matter, as long as it takes effect at most once.
-        while (_isWriting) await Task.WhenAll(Task.WhenAny(store.PutAsync($"keys/{++_lastKey}", "")), PassAsync(0.2));
+        while (_isWriting)
+        {
+            var key = $"keys/{++_lastKey}";
+            var write = _writes[key] = store.PutAsync(key, "");
+            await Task.WhenAll(Task.WhenAny(write), PassAsync(0.2));
+        }
+    }
+
+    private void CheckWrites(HashSet<string> stored)
+    {
+        foreach (var (key, write) in _writes.Where(write => VirtualTime.GetError(write.Value) != QuorumError.OutcomeUnknown))
+            Check.Equal(write.IsCompletedSuccessfully, stored.Contains(key), (key, write.Exception, _faults));
     }
 }

@@ -125,7 +125,7 @@ internal sealed class CorruptValueWrites(Random random, bool hasIndexFiles)
     {
         switch (random.Next(4))
         {
-            case 0 when !hasIndexFiles:
+            case 0:
                 _intact.Apply(_fixture.Index, command);
                 Store.Install(_intact);
                 break;

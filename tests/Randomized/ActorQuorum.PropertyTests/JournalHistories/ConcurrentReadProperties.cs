@@ -110,8 +110,15 @@ internal sealed class ConcurrentReadProperties(Random random)
     private async Task CheckAsync(Task<List<FoundEvent>> query)
     {
         await Task.WhenAny(query);
-        if (IsErased && query.Exception?.InnerException is null or QuorumException or UnknownOffsetException) return;
+        if (IsErased && query.Exception?.InnerException is QuorumException or UnknownOffsetException) return;
         var serials = (await query).ConvertAll(found => ListActor.GetSerial(found.Event));
+        if (IsErased)
+        {
+            // A query can return events of both incarnations (docs/reference/journal.md, "Erasure").
+            serials.ShouldBe(_history.States.Skip(_stateAtStart).SelectMany(state => state).Intersect(serials));
+            return;
+        }
+
         serials.ShouldBe(_history.State.Skip(_deletedAtStart).Intersect(serials));
         _history.States[_stateAtStart].Skip(_history.DeletedTo).ShouldBeSubsetOf(serials);
     }

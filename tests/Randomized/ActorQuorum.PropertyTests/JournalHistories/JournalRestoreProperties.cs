@@ -38,7 +38,8 @@ internal sealed class JournalRestoreProperties(Random random)
         Func<Task>[] adding = [_history.WriteAsync, _history.WriteAsync, _history.SaveAsync, Site.GrowAsync, Site.GrowAsync];
         Func<Task>[] all = [.. adding, _history.TrimAsync, _history.TrimAsync, _history.SettleAsync, HandOverAsync, LeaveAsync, WakeAsync];
 
-        // Without its record, a continued ID also fits an erased incarnation of the same length.
+        // Without its record, a continued ID also fits an erased incarnation of the same length, which a restore can bring back
+        // (docs/reference/journal-clusters.md, "Restoring one cluster").
         if (!_history.LeavesRecords) all = [.. all, _history.BeginAgainAsync, InterruptErasureAsync];
         var onlyAdds = random.OneIn(4);
         await _history.WriteAsync();
@@ -51,7 +52,7 @@ internal sealed class JournalRestoreProperties(Random random)
 
         await RestoreAsync(onlyAdds);
 
-        // After a further move, nothing may confirm a snapshot whose events are lost. The recovery then fails.
+        // After a further move, nothing may confirm a snapshot whose events are lost. The recovery then fails, as that page says.
         if (await HasHoleAsync()) all = [.. all.Except([Site.GrowAsync, InterruptErasureAsync])];
         await LiveAsync(random.Next(1, 5), [.. all, WakeAsync, WakeAsync, WakeAsync, WakeAsync]);
         await CheckExportAsync(_history.State);
@@ -231,7 +232,6 @@ internal sealed class JournalRestoreProperties(Random random)
     private async Task DamageRecordAsync()
     {
         await _history.SaveAsync();
-        if (Site.Clusters.Count > 1) return;
         await Site.DamageAsync(Site.List("h")[0]);
         if (random.OneIn(2)) await Site.DamageAsync(random.Pick(Site.List("s")));
         await Site.GrowAsync();

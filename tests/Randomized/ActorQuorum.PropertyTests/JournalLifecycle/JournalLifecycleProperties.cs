@@ -161,7 +161,7 @@ internal sealed class JournalLifecycleProperties(Random random)
         var name = KeyName.Of(id.Id);
         var purges = random.OneIn(2);
         var events = _site.List("e").FindAll(Mentions);
-        var isDamaged = _site.Clusters.Count == 1 && events.Count > 0 && random.OneIn(4);
+        var isDamaged = events.Count > 0 && random.OneIn(4);
         if (isDamaged) await _site.DamageAsync(random.Pick(events));
         if (!isDamaged && random.OneIn(4)) await DisturbAsync(process => process.EraseAsync(id.Id, default));
         else await EraseAndReportAsync(id, purges, isDamaged, _site.List("s").Count(Mentions));

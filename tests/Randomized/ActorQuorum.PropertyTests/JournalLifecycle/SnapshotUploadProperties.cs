@@ -101,6 +101,9 @@ internal sealed class SnapshotUploadProperties(Random random)
         var isErased = false;
         Func<Task> hold = () => Task.CompletedTask;
         var actor = await _site.Connect(() => hold()).StartAsync(Id);
+
+        // With two key prefixes, an erasure during the save is not noticed. The manual says to stop the actor before another process erases
+        // its ID (docs/reference/journal.md, "After a restore").
         hold = _site.Overtake(EraseAsync, within: _site.Keys.Length == 1 ? 12 : 1);
         await actor.SaveAsync(PickState()).ShouldSucceedIfAsync(!isErased);
         if (isErased) _site.List("csu").ShouldBeEmpty();

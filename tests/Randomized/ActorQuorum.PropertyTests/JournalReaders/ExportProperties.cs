@@ -169,11 +169,11 @@ internal sealed class ExportProperties(Random random)
 
     private async Task LoseKeysAsync()
     {
-        if (_site.Clusters.Count > 1) return;
         await WriteAsync(count: 13);
         await ActAsync(SaveAsync, TrimAsync);
         var losesChunks = random.OneIn(2);
-        foreach (var entry in _site.List(losesChunks ? "c" : "s")) await _site.Open("first").DeleteAsync(entry.Key.Memory);
+        foreach (var entry in _site.List(losesChunks ? "c" : "s"))
+            foreach (var cluster in _site.Clusters.Values) cluster.Delete(new(entry.Key.Memory, default));
         if (losesChunks) (await ExportAsync()).HasProblems.ShouldBeTrue("an export must report lost chunks");
         else await CompareWithRecoveryAsync();
     }
@@ -197,7 +197,7 @@ internal sealed class ExportProperties(Random random)
     {
         await SaveAsync();
         _states.RemoveRange(0, _states.Count - 1);
-        var isEndless = _site.Clusters.Count == 1 && random.OneIn(4);
+        var isEndless = random.OneIn(4);
         var turnsLeft = isEndless ? 200 : random.Next(1, 4);
         var way = random.Next(3);
         var acting = Task.CompletedTask;
@@ -234,7 +234,7 @@ internal sealed class ExportProperties(Random random)
         var requestsLeft = random.Next(requests);
         _steps.Add($"at {requestsLeft} of {requests}");
         var isMove = random.OneIn(4);
-        Func<Task>[] acts = isMove ? [MoveAsync] : _site.Clusters.Count > 1 ? [BeginAgainAsync] : [BeginAgainAsync, GoBackAsync];
+        Func<Task>[] acts = isMove ? [MoveAsync] : [BeginAgainAsync, GoBackAsync];
         var acting = Task.CompletedTask;
         var export = await Task.WhenAny(ExportAsync(() => requestsLeft-- == 0 ? acting = ActAsync(acts) : acting));
         await acting;

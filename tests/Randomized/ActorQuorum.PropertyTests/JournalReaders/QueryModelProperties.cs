@@ -51,7 +51,7 @@ internal sealed class QueryModelProperties(Random random)
             if (_events.Count > 0) await random.Pick<Func<Task>>(ListIdsAsync, ReadIdAsync, ResumeAsync, ReadEndAsync, CatchUpAsync)();
         }
 
-        await (_site.Clusters.Count == 1 && random.OneIn(2) ? DamageAsync() : RestoreAsync());
+        await (random.OneIn(2) ? DamageAsync() : RestoreAsync());
     }
 
     private void PassTime(int seconds)

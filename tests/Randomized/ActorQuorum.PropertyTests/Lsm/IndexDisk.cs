@@ -100,28 +100,14 @@ internal sealed class IndexDisk
         }
     }
 
-    /// <summary>Merges all layers into one, and empties all value files.</summary>
+    /// <summary>
+    /// Merges all layers into one, and empties all value files. Like a node, it moves values in every merge. The final merge can drop a
+    /// value that an earlier one has copied, and a second sweep must then free that copy.
+    /// </summary>
     public void Sweep()
     {
-        StopMerge();
-        Flush();
-        Node.Values.Writer.Seal();
-        var emptied = Files.All.ToHashSet();
-        var isFinal = false;
-        for (var steps = 0; !isFinal || Planner.Unfinished.Any(); steps++)
-        {
-            steps.ShouldBeLessThan(50_000, "a sweep must end");
-            var choice = (isFinal ? Planner.ChooseRoutine() : Planner.ChooseSweep(out isFinal)).ShouldNotBeNull();
-
-            // A node also moves values in the earlier merges. If the final merge drops such a value, the copy stays until a later sweep.
-            Begin(choice, file => isFinal && emptied.Contains(file));
-            while (_running is not null) Advance(5000);
-        }
-
-        Index.Older.All.Length.ShouldBe(1);
-        Planner.ChooseRoutine().ShouldBeNull();
-        CheckNothingLeaks();
-        Files.All.Intersect(emptied).ShouldBeEmpty();
+        SweepOnce();
+        if (Node.FileBytes > Index.Older.FileBytes + Index.Older.All[0].Bytes.Values) SweepOnce();
     }
 
     public void StopMerge()
@@ -145,6 +131,26 @@ internal sealed class IndexDisk
         Node.Disk.HasUnflushedBytes(ValueFixture.ValueDirectory).ShouldBeFalse("all files must be flushed");
         foreach (var file in Index.Older.Files)
             file.Metadata.SizeBytes.ShouldBeLessThan((2 * Node.Values.IndexFileBytes) + (12 * file.Metadata.LargestBlockBytes));
+    }
+
+    private void SweepOnce()
+    {
+        StopMerge();
+        Flush();
+        Node.Values.Writer.Seal();
+        var emptied = Files.All.ToHashSet();
+        var isFinal = false;
+        for (var steps = 0; !isFinal || Planner.Unfinished.Any(); steps++)
+        {
+            steps.ShouldBeLessThan(50_000, "a sweep must end");
+            Begin((isFinal ? Planner.ChooseRoutine() : Planner.ChooseSweep(out isFinal)).ShouldNotBeNull(), emptied.Contains);
+            while (_running is not null) Advance(5000);
+        }
+
+        Index.Older.All.Length.ShouldBe(1);
+        Planner.ChooseRoutine().ShouldBeNull();
+        CheckNothingLeaks();
+        Files.All.Intersect(emptied).ShouldBeEmpty();
     }
 
     private void Begin(MergeChoice choice, Func<ValueFile, bool> isEmptied)

@@ -104,7 +104,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
             if (random.OneIn(15)) disk.Node.Disk.CapacityBytes = disk.Node.Disk.UsedBytes;
             pass.Advance(() => disk.Index, budgetBytes).ShouldBeLessThan(budgetBytes + 400);
             disk.Node.Disk.CapacityBytes = long.MaxValue;
-            if (damaged is null && random.OneIn(5) && changes++ < 2) Change();
+            if (random.OneIn(5) && changes++ < 2) Change();
         }
 
         FlipBit();

@@ -20,9 +20,7 @@ namespace ActorQuorum.PropertyTests.Releases;
 /// Generates all kinds of commands on a few keys, with any caller and envelope, and with fields that no careful client sends, so that rare
 /// rejections coincide and their order matters.
 /// </summary>
-/// <param name="random">The source of all choices.</param>
-/// <param name="separatesBatches">Whether batches have sessions of their own. Releases up to 0.11.0 rely on that.</param>
-internal sealed class OddLog(Random random, bool separatesBatches = false)
+internal sealed class OddLog(Random random)
 {
     private readonly KeyValueStore _store = new KeyValueStore().Load();
     private readonly List<(long Index, ReadOnlyMemory<byte> Command)> _log = [];
@@ -65,7 +63,6 @@ internal sealed class OddLog(Random random, bool separatesBatches = false)
         if (!random.OneIn(4)) return command;
         var number = 3 + (Index / 10) + random.Next(3);
         var write = new WriteNumber(random.Next(4), number, number - random.Next(3), Math.Max(0, Index - random.Pick(0, 1, 1, 1, 50)));
-        if (separatesBatches && PutBatch.Is(command.Span)) write = write with { Session = -1 };
         return WriteEnvelope.AddNumber(command.Span, write with { IsFromNode = write.Session < 2 ^ random.OneIn(10) });
     }
 

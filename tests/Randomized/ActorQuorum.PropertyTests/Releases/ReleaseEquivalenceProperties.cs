@@ -47,7 +47,7 @@ internal sealed class ReleaseEquivalenceProperties(int seed)
 
     private void SendOddCommands()
     {
-        foreach (var (index, command) in new OddLog(_random, separatesBatches: true).Generate())
+        foreach (var (index, command) in new OddLog(_random).Generate())
         {
             Compare("raise", Math.Min(Release.Last.Level, seed % 3 == 0 ? 1 + (index / 280) : int.MaxValue));
             Send(index, command.ToArray());

@@ -66,6 +66,7 @@ internal sealed class LeaseLifetime(Random random)
         Assert.DoesNotContain(_calls, call => call.Outcome is null or QuorumError or Call.Read);
         _calls.Clear();
 
+        // On a full disk no remaining time is recorded, so each new leader extends a lease (docs/reference/key-value-store.md, "Leases").
         var changesLeaders = MayRecord && random.OneIn(2);
         for (var tick = 1; tick <= (changesLeaders ? 2 : 1) * LongestTtlSeconds * TicksPerSecond; tick++)
         {

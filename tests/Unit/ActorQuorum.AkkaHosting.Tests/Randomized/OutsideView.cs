@@ -5,6 +5,8 @@ namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 /// <summary>A table in another database. Like a usual handler, it skips duplicate events by their sequence numbers.</summary>
 internal sealed class OutsideView
 {
+    public const string DownMessage = "the database is down";
+
     private readonly HashSet<string> _busy = [];
 
     public Dictionary<string, (long Number, string State)> Rows { get; } = [];
@@ -28,7 +30,7 @@ internal sealed class OutsideView
 
     public async Task HandleAsync(ProjectionBatch batch, ProgramContext program)
     {
-        if (IsDown) throw new IOException("the database is down");
+        if (IsDown) throw new IOException(DownMessage);
         var ids = batch.Events.Select(found => found.PersistenceId).Distinct().ToList();
         Overlaps += ids.Count(id => !_busy.Add(id));
         await Task.Delay(TimeSpan.FromMilliseconds(program.Random.Next(900)), program.Time);

@@ -85,7 +85,8 @@ public sealed class CorruptionTests
         var files = node.Disk.FilesUnder(LogFixture.Directory);
         var (path, length) = _random.Pick(files);
 
-        // Only the leader can notice that the end of a log is gone, and only a snapshot that its start is.
+        // Only the leader can notice that the end of a log is gone, and only a snapshot that its start is. The log itself assumes that
+        // a disk keeps what it has flushed (docs/reference/key-value-store.md, "Assumptions").
         switch (path == files[^1].Path ? 0 : _random.Next(path == files[0].Path ? 3 : 5))
         {
             case < 2: node.Disk.FlipBit(path, _random.Next(length), _random.Next(8)); break;

@@ -11,6 +11,10 @@ namespace ActorQuorum.Tests.Models;
 /// strikes while the members meet again. A rollback must never silently replace the state of a running member, and must need no operator
 /// unless a member has applied writes that its leader lacks.
 /// </summary>
+/// <remarks>
+/// Such a rollback breaks the first assumption of docs/reference/key-value-store.md, so acknowledged writes can be lost and the invariants
+/// of a single history are off. The checks follow docs/reference/recovery.md, "Rolled-back disks".
+/// </remarks>
 public sealed class DiskRollbackTests
 {
     private readonly Dictionary<SimulatedNode, List<DirectoryCopy>> _images = [];

@@ -60,7 +60,8 @@ internal static class JournalTools
     }
 
     public static Task DamageAsync(this FakeJournal site, KeyValue entry) =>
-        site.Open("first").CommitAsync(new TxnRequest { Success = { Txn.Put(entry.Key, PackedWriter.Empty) } }, default);
+        Task.WhenAll(site.Clusters.Where(cluster => cluster.Value.Get(entry.Key) is not null).Select(cluster =>
+            site.Open(cluster.Key).CommitAsync(new TxnRequest { Success = { Txn.Put(entry.Key, PackedWriter.Empty) } }, default)));
 
     /// <summary>Requires that a snapshot or an unfinished upload leads to each chunk.</summary>
     public static void RequireNoStrayChunks(this FakeJournal site)
