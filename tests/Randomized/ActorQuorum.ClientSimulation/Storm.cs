@@ -16,7 +16,7 @@ internal sealed class Storm(SimulatedCluster cluster, ClientRouter entrance, Exc
     /// <summary>A lease that was not renewed during the storm can end this much later.</summary>
     private static readonly TimeSpan s_aftermath = TimeSpan.FromSeconds(10);
 
-    /// <summary>The faults of even seeds, which thereby meet more often. Odd seeds choose from all faults.</summary>
+    /// <summary>The faults of most seeds. Every fourth seed chooses from all faults, which makes it slower.</summary>
     private static readonly FaultKind[] s_faults =
     [
         FaultKind.Crash, FaultKind.PowerLoss, FaultKind.Partition, FaultKind.OneWayCut, FaultKind.Pause, FaultKind.SlowDisk,
@@ -30,7 +30,7 @@ internal sealed class Storm(SimulatedCluster cluster, ClientRouter entrance, Exc
     {
         var end = cluster.Now + s_length;
         excuses.Add(client: null, s_length + s_aftermath);
-        var nemesis = new Nemesis(cluster, (ulong)cluster.Random.Next(), cluster.Seed % 2 == 0 ? s_faults : Nemesis.All);
+        var nemesis = new Nemesis(cluster, (ulong)cluster.Random.Next(), cluster.Seed % 4 == 3 ? Nemesis.All : s_faults);
         nemesis.CutPowerAtDiskCalls();
         while (cluster.Now < end)
         {

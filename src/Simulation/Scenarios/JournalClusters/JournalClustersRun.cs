@@ -29,7 +29,7 @@ internal sealed class JournalClustersRun
 {
     private const double SettleSeconds = 120;
 
-    /// <summary>The faults of even seeds, which thereby meet more often. Odd seeds choose from all faults.</summary>
+    /// <summary>The faults of most seeds. Every fourth seed chooses from all faults, which makes it slower.</summary>
     private static readonly ImmutableArray<FaultKind> s_faults =
     [
         FaultKind.Crash, FaultKind.PowerLoss, FaultKind.Partition, FaultKind.OneWayCut, FaultKind.Loss, FaultKind.Delay, FaultKind.Pause,
@@ -77,7 +77,7 @@ internal sealed class JournalClustersRun
     /// <exception cref="GuaranteeViolationException">The journal violated a guarantee.</exception>
     public void Execute()
     {
-        var faults = _options.Faults.Intersect(_options.Seed % 2 == 0 ? s_faults : Nemesis.All).ToList();
+        var faults = _options.Faults.Intersect(_options.Seed % 4 == 3 ? Nemesis.All : s_faults).ToList();
         var nemeses = _clusters.All.Select((cluster, i) => new Nemesis(cluster, (_options.Seed * 4) + (ulong)i, faults)).ToList();
         _writers.Start();
         _projections.Start();

@@ -21,6 +21,8 @@ internal sealed class ConcurrentWriteProperties(
            where trouble switch
            {
                Trouble.OwnWork => work is Work.Save or Work.DeleteEvents or Work.Settle,
+
+               // A known defect: an erasure can report success if an endpoint begins to lead to another cluster while it runs.
                Trouble.WrongCluster => work is Work.Write or Work.Save or Work.Recover,
                Trouble.Restore => work is Work.Settle,
                _ => true,
@@ -194,7 +196,7 @@ internal sealed class ConcurrentWriteProperties(
         actor.State.ShouldBe(_nextIncarnation);
         (await process.QueryAsync()).Select(found => ListActor.GetSerial(found.Event)).ShouldBe(_nextIncarnation);
 
-        // No transaction spans two prefixes, so a rejected erasure can remove a snapshot of the next incarnation.
+        // A known defect: no transaction spans two prefixes, so a rejected erasure can remove a snapshot of the next incarnation.
         var mayLackSnapshot = work == Work.Erase && !hasSucceeded && Site.Keys.Length > 1;
         if (!mayLackSnapshot) actor.Incarnation.Snapshot.ShouldNotBeNull();
     }

@@ -48,7 +48,7 @@ internal sealed class ErasureProperties(Random random)
         await actor.PersistAsync(state);
         await actor.SaveAsync(state);
 
-        // No transaction spans two key prefixes, so there a rejected erasure can remove the new snapshot.
+        // A known defect: no transaction spans two key prefixes, so there a rejected erasure can remove the new snapshot.
         if (site.Keys.Length == 1) await actor.DeleteEventsAsync(state.Length - 1);
     }
 
