@@ -37,7 +37,7 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         var restored = cluster.RestoreBackup(cluster.Nodes[0], _backup!);
         restored.Start();
         clusters.Replace(_cluster, restored);
-        
+
         // A backup from a full disk contains the alarm NOSPACE, which clears a few seconds after the start.
         cluster.RunUntil(
             () => restored.Level == Platform.FeatureLevel.Current && restored.Role == Role.Leader && !restored.View.Alarms.HasNoSpace,

@@ -69,7 +69,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
             _cluster.Network.SlowMember = (_victim.Id, PressureSettings.SegmentBytes * context.Random.PickPowerOfTwo(3));
         if (_shape.Has(AdverseCondition.SharedDisk)) Schedule(ShareDisks);
         if (_shape.Has(AdverseCondition.Crashes)) Schedule(Crash);
-        
+
         // The only member cannot repair its data without an operator (docs/operate/corruption.md).
         if (_shape.Has(AdverseCondition.IndexDamage) && _cluster.Nodes.Count > 1) Schedule(CorruptIndex);
         SampleRegularly();

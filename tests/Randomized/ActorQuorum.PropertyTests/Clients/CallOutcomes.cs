@@ -141,7 +141,7 @@ internal sealed class CallOutcomes
         _program.Run(async _ => _client.State).ShouldBe(QuorumClientState.CutOff);
         foreach (var node in _cluster.Nodes) _cluster.Restart(node);
         var error = End(put, isShort ? 8 : 0);
-        
+
         // The error of a proxy does not say whether a node has received the write (docs/reference/client-failover.md).
         if (!isShort && _entrance.Kind == ClientRouterKind.Proxy) error.ShouldBeOneOf(QuorumError.NoLeader, QuorumError.OutcomeUnknown);
         else error.ShouldBe(isShort ? null : QuorumError.NoLeader);

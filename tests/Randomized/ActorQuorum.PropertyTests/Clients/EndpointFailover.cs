@@ -79,7 +79,7 @@ internal sealed class EndpointFailover(Random random)
         if (condition != NodeCondition.Hung && random.OneIn(2))
         {
             client.Nodes[^1].Condition = NodeCondition.Healthy;
-            
+
             // A call ends early if no time is left to wait at each node without a leader again (docs/reference/client-failover.md).
             if (condition == NodeCondition.Down || client.Nodes.Length == 1) (await call).RequireSuccess(3.2);
             else if ((await call).Error is null) (await call).RequireSuccess(seconds);
@@ -102,7 +102,7 @@ internal sealed class EndpointFailover(Random random)
         var condition = random.Pick(NodeCondition.WrongTls, NodeCondition.WrongTls, NodeCondition.Forbidding, NodeCondition.Down);
         using var client = await ConnectAsync(random.Next(1, 4), triesOnce: condition == NodeCondition.Down);
         client.SetAll(condition);
-        
+
         // Only a rejection ends a stream before its timeout.
         var kind = _kind == RetryMode.Stream && condition != NodeCondition.Forbidding ? RetryMode.Idempotent : _kind;
         var call = client.CallAsync(SessionFixture.CreateRules(kind));

@@ -71,7 +71,7 @@ internal sealed class LockQueueModel
             else await Random.Pick<Func<Caller, Task>>(RemoveKeyAsync, RemoveKeyAsync, RevokeAsync, DisposeAsync)(Random.Pick(_queue));
             await WaitAsync(0.2);
             _gateway.Fault = null;
-            
+
             // A request that has failed is undone in the background (docs/reference/locks.md, "Acquiring and releasing").
             if (isFaulty) await WaitAsync(15);
             await CompareAsync();

@@ -198,7 +198,7 @@ internal sealed class ExportProperties(Random random)
         await SaveAsync();
         _states.RemoveRange(0, _states.Count - 1);
         var isEndless = random.OneIn(4);
-        var turnsLeft = isEndless ? 200 : random.Next(1, 4);
+        var turnsLeft = isEndless ? 200 * _site.Clusters.Count : random.Next(1, 4);
         var way = random.Next(3);
         var acting = Task.CompletedTask;
         var export = ExportAsync(() => acting.IsCompleted && (isEndless || random.OneIn(4)) ? acting = TakeTurnAsync() : acting);
