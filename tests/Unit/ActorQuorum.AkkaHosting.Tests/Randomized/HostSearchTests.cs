@@ -8,7 +8,8 @@ public sealed class HostSearchTests
 {
     internal static SearchOptions Options { get; } = new()
     {
-        Seeds = 8, Duration = TimeSpan.FromSeconds(15), Tolerates = error => error.GetBaseException() is IOException { Message: OutsideView.DownMessage },
+        Seeds = 8, Duration = TimeSpan.FromSeconds(15),
+        Tolerates = error => error.GetBaseException() is IOException { Message: OutsideView.DownMessage },
     };
 
     public static TheoryData<string> OrdinaryEvents => [.. ProjectionEpisodes.Names];
