@@ -35,8 +35,8 @@ internal sealed class DegradedMinorityRun
     private static readonly TimeSpan s_secondFaultDuration = TimeSpan.FromSeconds(12);
 
     /// <summary>
-    /// The faults for the second phase. File descriptor exhaustion is excluded, because the member then reports an SSTable that it cannot
-    /// open as corrupt, which the invariants forbid.
+    /// The faults for the second phase. File descriptor exhaustion is excluded because of a known defect: the member reports an SSTable
+    /// that it cannot open as corrupt (see <c>ValueFiles.Read</c>), which the invariants forbid.
     /// </summary>
     private static readonly Degradation[] s_secondFaults =
         [.. Enum.GetValues<Degradation>().Where(kind => kind != Degradation.NoDescriptors)];
