@@ -24,6 +24,21 @@ public sealed class ValueFileGcPassTests
         _fixture.Digest.ShouldBe(digest);
     }
 
+    /// <summary>Files grow with the store, so a store that has shrunk can have files that are larger than a pass's usual limit.</summary>
+    [Fact]
+    public void A_file_with_more_live_values_than_the_limit_of_a_pass_is_reclaimed()
+    {
+        var fixture = new ValueFixture(new() { BatchBytes = 1 << 20, FileBytes = 1000 });
+        fixture.Fill(keys: 40);
+        fixture.Values.Files.All.ShouldHaveSingleItem().SizeBytes.ShouldBe(40_000);
+        fixture.Fill(keys: 30);
+        fixture.Compact();
+
+        fixture.Reclaim().MovedBytes.ShouldBe(10_000);
+
+        fixture.FileBytes.ShouldBe(40_000);
+    }
+
     [Fact]
     public void History_and_mostly_used_files_are_left_alone()
     {

@@ -29,8 +29,9 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
     private const double MaxUsedFractionIfUrgent = 15.0 / 16;
 
     /// <summary>
-    /// Limits the extra disk space of a pass, during which the old files still exist. A pass copies at most the live bytes divided by this
-    /// number, or <see cref="MinFiles"/> files if that is more.
+    /// Limits the extra disk space of a pass, during which the old files still exist. A pass takes no further file once it has
+    /// chosen the live bytes divided by this number, or <see cref="MinFiles"/> files if that is more. The last file may exceed that limit,
+    /// because a file that is larger than the limit, as after the store has shrunk, would otherwise never be emptied.
     /// </summary>
     private const int StoreDivisor = 8;
     private const int MinFiles = 4;
@@ -128,28 +129,21 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
     private void Choose(long freeBytes)
     {
         Retire([.. _files!.Values.Where(file => !_usedBytes.ContainsKey(file.Number))]);
-        var limit = Math.Max(_usedBytes.Values.Sum() / StoreDivisor, MinFiles * values.Options.FileBytes);
+        var limitBytes = Math.Max(_usedBytes.Values.Sum() / StoreDivisor, MinFiles * values.Options.FileBytes);
         freeBytes -= values.Options.ReserveBytes + SnapshotBytes;
-        var copyBudgetBytes = Math.Min(limit, freeBytes / 2);
 
-        // A purge (EmptiesUpTo) must copy all values, so give it a larger budget. It then needs fewer passes, each of which rewrites the
+        // A purge (EmptiesUpTo) must copy all values, so give it a larger limit. It then needs fewer passes, each of which rewrites the
         // whole index if there are SSTables.
-        if (EmptiesUpTo > 0) copyBudgetBytes = Math.Max(copyBudgetBytes, freeBytes / 4);
-        var isFirst = true;
+        if (EmptiesUpTo > 0) limitBytes = Math.Max(limitBytes, freeBytes / 4);
+        var chosenBytes = 0L;
         foreach (var file in _files.Values.OrderBy(GetUsedFraction).ToList())
         {
             var isWanted = GetUsedFraction(file) <= (IsUrgent ? MaxUsedFractionIfUrgent : MaxUsedFraction)
                 || file.SizeBytes < mergesBelowBytes
                 || file.Number <= EmptiesUpTo;
-            var fits = _usedBytes[file.Number] <= (IsUrgent && isFirst ? freeBytes : copyBudgetBytes);
-            if (!isWanted || !fits)
-            {
-                _files.Remove(file.Number);
-                continue;
-            }
-
-            copyBudgetBytes -= _usedBytes[file.Number];
-            isFirst = false;
+            var fits = chosenBytes + _usedBytes[file.Number] <= (IsUrgent && chosenBytes == 0 ? freeBytes : freeBytes / 2);
+            if (isWanted && fits && chosenBytes < limitBytes) chosenBytes += _usedBytes[file.Number];
+            else _files.Remove(file.Number);
         }
 
         _scan = new();
