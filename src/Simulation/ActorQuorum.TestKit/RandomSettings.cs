@@ -103,6 +103,9 @@ internal static class RandomSettings
         };
     }
 
+    /// <summary>Chooses the number of initial members.</summary>
+    public static int ChooseNodes(ulong seed) => new SplitMix64(seed ^ 0x40DE_5123).Pick(1, 2, 2, 3, 4, 5, 5, 5);
+
     /// <summary>Returns the election priority for a node's name, or null for two thirds of the seeds.</summary>
     public static Func<string, int>? ChoosePriorities(ulong seed)
     {

@@ -25,8 +25,8 @@ namespace ActorQuorum.TestKit;
 /// <list type="number">
 /// <item>Safety: clients send requests while a nemesis (the fault injector, as in Jepsen) injects faults, and all invariants are checked at
 /// every step.</item>
-/// <item>Liveness: the faults stop, and within a time limit a leader must be elected, every request must complete and all nodes must
-/// converge.</item>
+/// <item>Liveness: the faults stop, and a minimal quorum must serve without the other nodes. Then all nodes return, and within a time limit
+/// every request must complete and all members must converge.</item>
 /// <item>The recorded history of the clients must be linearizable.</item>
 /// </list>
 /// </remarks>
@@ -73,7 +73,8 @@ public sealed class SimulationRun
         var hasIndexFiles = _hasValueFiles && options.Snapshots && (options.IndexFiles ?? RandomSettings.UsesIndexFiles(options.Seed));
         _allowedFaults = FaultSelection.GetAllowed(options, _hasValueFiles);
 
-        // FlipBit corrupts a value through the in-memory key index, so it cannot be used when the index is on disk.
+        // FlipBit corrupts a value through the in-memory key index, so it cannot be used when the index is on disk. Assumption: memory
+        // keeps what was written to it.
         if (hasIndexFiles) _allowedFaults = _allowedFaults.Remove(FaultKind.FlipBit);
 
         var hasLargeSnapshots = options.LargeSnapshots && _hasValueFiles && options.Snapshots && !hasIndexFiles;
@@ -267,6 +268,7 @@ public sealed class SimulationRun
     {
         try
         {
+            new MinimalQuorumCheck(Cluster, _options.Seed).Require(SettleSeconds);
             windows?.Finish(SettleSeconds);
             Cluster.RunUntilLeader(SettleSeconds);
             foreach (var client in _clients) client.IsStopped = true;

@@ -1,3 +1,4 @@
+using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 
 namespace ActorQuorum.TestKit.Cluster;
@@ -10,4 +11,6 @@ namespace ActorQuorum.TestKit.Cluster;
 /// <param name="Era">The number in the names of the data subdirectories, which each restore or reset increases.</param>
 /// <param name="Incarnation">The unique ID of the data directory.</param>
 /// <param name="State">The durable term and vote at the time of the copy.</param>
-internal sealed record DirectoryCopy(IReadOnlyDictionary<string, byte[]> Files, int Era, ulong Incarnation, HardState State);
+/// <param name="Join">The node's setting <c>cluster.join</c> at that time, which must match the directory.</param>
+internal sealed record DirectoryCopy(
+    IReadOnlyDictionary<string, byte[]> Files, int Era, ulong Incarnation, HardState State, ClusterJoin? Join);

@@ -4,7 +4,7 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-// Membership changes of the simulated cluster: adding, promoting and removing nodes, and deciding when a fault may safely destroy a disk.
+// Membership changes of the simulated cluster: adding, promoting and removing nodes.
 public sealed partial class SimulatedCluster
 {
     private const int MaxNodes = 15;
@@ -95,30 +95,19 @@ public sealed partial class SimulatedCluster
         Leader is { Core: var core } && core.MembershipIndex <= core.CommitIndex && !core.Membership.IsJoint
         && core.Membership.Members.All(member => !member.IsPending);
 
+    internal DataLossLimit DataLossLimit => field ??= new(this);
+
+    /// <summary>Whether a simulated operator changes the membership during the run.</summary>
+    internal bool ExpectsMembershipChanges { get; set; }
+
     /// <summary>
-    /// Whether the cluster can survive the loss of another disk: all members are running and can vote, none has corrupt data, and no
-    /// membership change is in progress. If the membership has never changed, every node counts as a member.
+    /// Whether there are at least three voters, no membership change is in progress, and all members run with intact data and can vote.
+    /// Faults that go beyond the manual's assumptions need this.
     /// </summary>
-    internal bool CanSurviveDiskLoss => HasHealthyMembers && !_nodes.Exists(node => node.Values.HasCorruption);
-
-    /// <summary>Like <see cref="CanSurviveDiskLoss"/>, but ignores corrupt value files.</summary>
-    internal bool HasHealthyMembers
-    {
-        get
-        {
-            // Whether nodes have joined or left, so that the members may differ from the list of nodes.
-            var hasChanged = Coverage.Changes > 0 && _nodes.Exists(node => node.Identity.IsJoining || node.IsOutOfService);
-
-            // No node may have a flipped bit, a data directory that was rolled back, or files that were deleted while it ran.
-            if (HasCorruption || Members.Any(IsOutdated) || _nodes.Exists(node => node.HasLostFiles)) return false;
-            if (!hasChanged) return _nodes.TrueForAll(node => node.IsRunning && node.CanVote);
-
-            // With fewer than three voters, the loss of one disk would leave no majority.
-            return Leader is { } leader && IsSettled && leader.Core.Membership.Voters.Length > 2
-                && leader.Core.Membership.Members.All(
-                    member => _nodes.Exists(node => node.Id == member.Id && node.IsRunning && node.CanVote));
-        }
-    }
+    internal bool AreAllMembersHealthy =>
+        Leader is { Core.Membership: { Voters.Length: > 2 } membership } && IsSettled && !HasCorruption
+        && membership.Members.All(member => _nodes.Exists(
+            node => node.Id == member.Id && node.IsRunning && node.CanVote && DataLossLimit.GetLoss(node, membership) == DataLoss.None));
 
     /// <summary>
     /// Configures the node to join the existing cluster at its next start instead of bootstrapping a new one. All nodes are listed as its

@@ -25,6 +25,11 @@ public sealed partial class SimulatedNode
     /// <summary>Whether files were deleted under the running node, and its disk has not been replaced yet.</summary>
     internal bool HasLostFiles { get; set; }
 
+    /// <summary>
+    /// Whether the node has lost its data directory or has returned to a replaced one, and the cluster has not registered a new one since.
+    /// </summary>
+    internal bool HasLostDirectory { get; private set; }
+
     /// <summary>Whether the data directory was restored from a stale copy.</summary>
     internal bool IsOnOldCopy { get; private set; }
 
@@ -33,6 +38,9 @@ public sealed partial class SimulatedNode
 
     /// <summary>Whether the node lacks entries that it had stored before its data directory was rolled back to a stale copy.</summary>
     internal bool HasLostEntriesInRollback => DurableIndex < _indexBeforeRollback;
+
+    /// <summary>Whether the node lacks entries after a rollback that it cannot detect by itself.</summary>
+    internal bool IsOnRolledBackDisk => IsOnOldCopy && !HasCopiedFiles && (RecordedLog is null || HasLostEntriesInRollback);
 
     /// <summary>The id of the cluster stored on the node's disk; zero before the first start.</summary>
     internal ulong ClusterId => _storage?.ClusterId ?? 0;
@@ -52,6 +60,7 @@ public sealed partial class SimulatedNode
         _era++;
         _indexBeforeRollback = 0;
         IsOnOldCopy = false;
+        (HasLostDirectory, HasCopiedFiles) = (true, false);
     }
 
     /// <summary>
@@ -66,13 +75,18 @@ public sealed partial class SimulatedNode
         RepairRequested?.Invoke(this);
     }
 
-    internal DirectoryCopy CopyDirectory() => new(Disk.Image(), _era, Incarnation, RecordedLog!.State);
+    internal DirectoryCopy CopyDirectory() => new(Disk.Image(), _era, Incarnation, RecordedLog!.State, Options.Join);
+
+    /// <summary>Whether the copy is of the node's present directory, and was made after the cluster had registered that directory.</summary>
+    internal bool IsCurrentDirectory(DirectoryCopy copy) => !HasLostDirectory && copy.Incarnation == Incarnation && copy.State.Proven;
 
     /// <summary>Rolls the data directory back to a copy that <see cref="CopyDirectory"/> made earlier.</summary>
     internal void RestoreCopy(DirectoryCopy copy)
     {
-        var lastIndex = DurableIndex;
+        var (lastIndex, isCurrent) = (DurableIndex, IsCurrentDirectory(copy));
         WipeDisk();
+        HasLostDirectory = !isCurrent;
+        Options = Options with { Join = copy.Join };
         Disk = SimulatedDisk.Restore(_simulation.Random.Next(), copy.Files);
         _era = copy.Era;
         _indexBeforeRollback = lastIndex;

@@ -316,6 +316,7 @@ public sealed partial class SimulatedNode
             // HasCopiedFiles tells a starting node that its data directory was restored from a file backup. Clear it once the Raft core has
             // stopped treating the directory as a copy, so that the next start is a normal one.
             HasCopiedFiles = HasCopiedFiles && Actors?.Core.IsCopy != false;
+            HasLostDirectory = HasLostDirectory && (!IsDirectoryRegistered || HasCopiedFiles);
             StorageKeepsItsDescriptors.Check(this);
             Invariants.Stepped(this);
         };
@@ -371,6 +372,7 @@ public sealed partial class SimulatedNode
         // Also forget any rollback to a stale copy, and restart the era, which is the generation number in the names of the data
         // subdirectories.
         (_era, _indexBeforeRollback, IsOnOldCopy) = (0, 0, false);
+        (HasLostDirectory, HasCopiedFiles) = (true, false);
     }
 
     /// <summary>

@@ -76,12 +76,9 @@ internal sealed partial class FaultActions
         after(duration, () => cluster.FillDisk(node, long.MaxValue));
     }
 
-    /// <summary>
-    /// Destroys a node's disk. Raft tolerates this only for a minority, so no other disk is destroyed until this node can vote again.
-    /// </summary>
     private void Wipe(SimulatedNode node)
     {
-        if (!CanSurviveDiskLoss(node)) return;
+        if (!MayLoseData(node, DataLoss.Total)) return;
         _downNodes.Add(node.Number);
         cluster.Crash(node);
         LoseDisk(node);
@@ -109,7 +106,7 @@ internal sealed partial class FaultActions
     /// </summary>
     private void CorruptLog(SimulatedNode node)
     {
-        if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;
+        if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable) return;
         var segments = node.Disk.FilesUnder(node.LogDirectory);
         if (segments.Count == 0) return;
         var (path, length) = random.Pick(segments);
@@ -134,7 +131,8 @@ internal sealed partial class FaultActions
             else if (offset + earlierBytes >= recordedLog.MarkedBytes)
             {
                 // Skip the fault, because corruption after the last sync mark is indistinguishable from an incomplete write
-                // (docs/internals/storage.md). Even a low offset can be past that mark if the last batch is large.
+                // (docs/internals/storage.md). Even a low offset can be past that mark if the last batch is large. Assumption: a disk keeps
+                // what it has flushed.
                 return;
             }
         }
@@ -163,9 +161,9 @@ internal sealed partial class FaultActions
     /// </summary>
     private void FlipBit(SimulatedNode node)
     {
-        // Require an odd number of members. The cluster decides by majority which state is intact, and a snapshot can copy the corrupt
-        // value to other members, so an even number could end in a tie.
-        if (!CanSurviveDiskLoss(node) || cluster.Members.Count % 2 == 0) return;
+        // Assumption: memory keeps what was written to it. The fault goes beyond that only where a majority can outvote the corrupt state.
+        // A snapshot can copy that state to other members, so an even number of members could end in a tie.
+        if (!IsUp(node) || !cluster.AreAllMembersHealthy || cluster.Members.Count % 2 == 0) return;
         if (node.Read(MemoryCorruption.Key) is not null)
         {
             cluster.FlipBit(node, MemoryCorruption.Key);
@@ -182,16 +180,24 @@ internal sealed partial class FaultActions
         && cluster.Now - _delayedUntil.GetValueOrDefault(node.Number) >= IdleTime;
 
     /// <summary>
-    /// Wipes the disk. A node whose configuration lists only itself would form a new cluster, so it is configured to join instead
-    /// (docs/internals/protocols.md, "Identity").
+    /// Wipes the disk. If all initial members had empty disks, such as the only one of a cluster that has grown, they would bootstrap a
+    /// second cluster, so the last of them is configured to join instead (docs/internals/protocols.md, "A second cluster").
     /// </summary>
-    private void LoseDisk(SimulatedNode node)
+    /// <remarks>Assumption: initial members that have all lost their disks are started with <c>cluster.join</c>.</remarks>
+    public void LoseDisk(SimulatedNode node)
     {
         cluster.Wipe(node);
-        if (node.Identity is { IsJoining: false, Members.Count: 1 }) cluster.PrepareToJoin(node);
+        var initialMembers = cluster.Nodes.Where(other => node.Identity.Members.Any(member => member.Id == other.Id));
+        if (!node.Identity.IsJoining && initialMembers.All(member => member.HasLostDirectory)) cluster.PrepareToJoin(node);
     }
 
-    /// <summary>Whether the node is running and the other members are healthy enough for a fault to destroy its data.</summary>
-    public bool CanSurviveDiskLoss(SimulatedNode node) =>
-        cluster.Members.Count > 2 && !IsDown(node) && node.IsRunning && !node.IsOutOfService && cluster.CanSurviveDiskLoss;
+    /// <summary>
+    /// Whether a fault may destroy or roll back the node's data now, within the <see cref="DataLossLimit"/>. It may not while a bit in some
+    /// member's memory is flipped, because the node could copy the corrupt state. Assumption: memory keeps what was written to it.
+    /// </summary>
+    public bool MayLoseData(SimulatedNode node, DataLoss loss) =>
+        IsUp(node) && !cluster.HasCorruption && cluster.DataLossLimit.Allows(node, loss);
+
+    /// <summary>Whether the node runs, and no other fault or operator is about to stop or restart it.</summary>
+    private bool IsUp(SimulatedNode node) => node.IsRunning && !IsDown(node) && !node.IsOutOfService;
 }

@@ -11,13 +11,16 @@ internal sealed partial class FaultActions
     private const int BackupReaders = 3;
 
     private readonly List<SoloRun> _soloRuns = [];
-    private FileLossFault? _fileLoss;
+    private readonly List<FileLossFault> _fileLosses = [];
+    private OldCopyFault? _oldCopies;
 
     private void LoseFiles(SimulatedNode node, TimeSpan duration)
     {
-        if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;
-        _fileLoss = new(cluster, random, after, this, node);
-        if (_fileLoss.TryBegin(duration)) _downNodes.Add(node.Number);
+        if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable) return;
+        var fileLoss = new FileLossFault(cluster, random, after, this, node);
+        if (!fileLoss.TryBegin(duration)) return;
+        _fileLosses.Add(fileLoss);
+        _downNodes.Add(node.Number);
     }
 
     /// <summary>
@@ -26,16 +29,19 @@ internal sealed partial class FaultActions
     /// </summary>
     private void Reset(SimulatedNode node, TimeSpan duration)
     {
-        if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;
+        if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable) return;
         StopForMaintenance(node);
         cluster.Reset(node);
         after(duration, () => StartNode(node));
     }
 
     /// <summary>Runs the node solo for twice the fault's duration, and then makes it rejoin. Skips nodes with an empty log.</summary>
+    /// <remarks>
+    /// A node with corrupt values is skipped too, because it would have the only copy. Assumption: a disk keeps what it has flushed.
+    /// </remarks>
     private void MakeSolo(SimulatedNode node, TimeSpan duration)
     {
-        if (!CanSurviveDiskLoss(node) || !node.IsDurable || node.DurableIndex == 0) return;
+        if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable || node.DurableIndex == 0 || node.Values.HasCorruption) return;
         StopForMaintenance(node);
         RunSolo(cluster.MakeSolo(node), duration);
     }
@@ -106,9 +112,8 @@ internal sealed partial class FaultActions
     {
         var node = random.Pick(cluster.Nodes);
 
-        // The restore destroys the node's data, which the cluster must be able to survive. The node must also store its data on disk, and
-        // be an initial member.
-        if (!CanSurviveDiskLoss(node) || !node.IsDurable || node.Identity.IsJoining) return;
+        // The node must be an initial member, because a node rejects a restored directory while its configuration says to join a cluster.
+        if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable || node.Identity.IsJoining) return;
         StopForMaintenance(node);
         RunSolo(cluster.RestoreBackup(node, backup, ClusterIntent.Fork), duration);
     }

@@ -83,7 +83,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.CleanStop: StopCleanly(node, duration); break;
 
             // Restarts the node from an older copy of its data directory.
-            case FaultKind.OldCopy: new OldCopyFault(cluster, random, after, this, node).Begin(duration); break;
+            case FaultKind.OldCopy: (_oldCopies ??= new(cluster, random, after, this)).Begin(node, duration); break;
             case FaultKind.HungDisk: HangDisk(node, duration * 2, isOnlyLog: random.OneIn(2)); break;
             case FaultKind.WallClock: SetWallClock(node); break;
             case FaultKind.Restore: BackUpAndRestore(node, duration); break;
@@ -96,12 +96,15 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         }
     }
 
-    /// <summary>Ends all faults and restarts every stopped node, except those that the test has taken out of service on purpose.</summary>
+    /// <summary>
+    /// Ends all faults and restarts every stopped node, except those that the test has taken out of service on purpose. No simulation step
+    /// runs, so <see cref="MinimalQuorumCheck"/> can still stop or cut off nodes before they have helped the others.
+    /// </summary>
     public void EndAll()
     {
         cluster.Heal();
         EndSoloRuns();
-        _fileLoss?.End();
+        foreach (var fileLoss in _fileLosses) fileLoss.End();
         foreach (var node in cluster.Nodes)
         {
             node.DiskLatency = DiskLatency.Fast;
@@ -232,8 +235,13 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// Makes the node's wall clock wrong for the rest of the run, including the liveness phase, because progress must not depend on
     /// wall-clock time.
     /// </summary>
+    /// <remarks>
+    /// The fault is skipped during the bootstrap. An initial member that then lost its disk could return with a lower incarnation (directory
+    /// ID), which the others would ignore forever. Assumption: no clock is set back while a cluster is being bootstrapped.
+    /// </remarks>
     private void SetWallClock(SimulatedNode node)
     {
+        if (cluster.Invariants.Configurations.Committed is null) return;
         var error = random.OneIn(2) ? TimeSpan.FromHours(1) : random.Below(MaxWallClockError);
         node.Machine.WallClockError = random.OneIn(2) ? error : -error;
         cluster.TraceFault(

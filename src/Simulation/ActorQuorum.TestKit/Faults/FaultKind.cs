@@ -40,7 +40,7 @@ public enum FaultKind
     ClockDrift,
 
     /// <summary>
-    /// A stopped node loses its disk. This happens to one node at a time, and only while all other nodes are running and can vote.
+    /// A stopped node loses its disk. Fewer than half of the voters have lost or rolled back their files at any time.
     /// </summary>
     Wipe,
 
@@ -84,8 +84,8 @@ public enum FaultKind
     FlipBit,
 
     /// <summary>
-    /// A node restarts from an older copy of its data directory, or from a directory that has since been replaced. The same restrictions
-    /// apply as for <see cref="Wipe"/>, and it never happens in runs with membership changes.
+    /// A node restarts from an older copy of its data directory, or from a directory that has since been replaced. The same restriction
+    /// applies as for <see cref="Wipe"/>, except that one of two voters can be restored too.
     /// </summary>
     OldCopy,
 
@@ -112,7 +112,7 @@ public enum FaultKind
 
     /// <summary>
     /// Bits flip in a node's value files, or files are truncated or deleted. The node must get the values from its peers. The same
-    /// restrictions apply as for <see cref="Wipe"/>, and it never happens in runs with membership changes.
+    /// restriction applies as for <see cref="OldCopy"/>.
     /// </summary>
     DamageValues,
 
@@ -121,7 +121,7 @@ public enum FaultKind
 
     /// <summary>
     /// Log files of a running node are deleted. The node must stop before it writes more, and its disk is then replaced. The same
-    /// restrictions apply as for <see cref="Wipe"/>, and it never happens in runs with membership changes.
+    /// restriction applies as for <see cref="Wipe"/>.
     /// </summary>
     LoseFiles,
 }

@@ -13,23 +13,17 @@ internal static class FaultSelection
 
     /// <summary>Returns the allowed faults.</summary>
     /// <remarks>
+    /// Only <c>FlipBit</c> (corruption in memory) excludes other faults. Assumption: memory keeps what was written to it. The fault goes
+    /// beyond that only where the intact members can outvote the corrupt one:
     /// <list type="bullet">
-    /// <item><c>FlipBit</c> (corruption in memory) is not combined with membership changes (<c>options.Changes</c>), because a corrupt
-    /// leader could pass its state to new members, which would then outvote the intact ones.</item>
-    /// <item><c>FlipBit</c> is not combined with <c>Solo</c> and <c>Restore</c>, which split off a single-node cluster, because that node
-    /// has no peers to compare its state with.</item>
-    /// <item><c>OldCopy</c> (a restart from a stale copy of the data directory) is not combined with membership changes, because the
-    /// cluster accepts whatever directory a re-added member has, and so could not detect the stale copy.</item>
-    /// <item><c>DamageValues</c> and <c>LoseFiles</c> are not combined with membership changes, because the members with the intact copies
-    /// could be removed.</item>
+    /// <item>Not with membership changes, because a corrupt leader could pass its state to new members.</item>
+    /// <item>Not with <c>Solo</c> and <c>Restore</c>, because the single node that they split off has no peers to compare with.</item>
     /// </list>
     /// </remarks>
     public static ImmutableArray<FaultKind> GetAllowed(SimulationOptions options, bool hasValueFiles)
     {
         var faults = hasValueFiles ? options.Faults : options.Faults.RemoveAll(NeedsValueFiles);
-        if (options.Changes)
-            return faults.RemoveAll(kind =>
-                kind is FaultKind.FlipBit or FaultKind.OldCopy or FaultKind.DamageValues or FaultKind.LoseFiles);
+        if (options.Changes) return faults.Remove(FaultKind.FlipBit);
         if (!faults.Contains(FaultKind.FlipBit) || !faults.Any(LeavesCluster)) return faults;
 
         // FlipBit and the faults that split off a node exclude each other, so one seed in three keeps FlipBit. The XOR constant is an

@@ -15,7 +15,8 @@ internal sealed class FileLossFault(
     /// <summary>How long to wait for the node to stop. Another fault, such as a pause, can keep it from noticing the deletion.</summary>
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(3);
 
-    private Func<bool> _hasGrown = static () => false;
+    /// <summary>Returns whether the deleted segment has grown. Null unless the fault is in progress.</summary>
+    private Func<bool>? _hasGrown;
 
     /// <summary>Deletes the files. Returns false if the node has no log.</summary>
     public bool TryBegin(TimeSpan downtime)
@@ -34,11 +35,11 @@ internal sealed class FileLossFault(
     /// <summary>Checks that the node has not written to the deleted segment, and replaces its disk. A second call does nothing.</summary>
     public void End()
     {
-        if (!node.HasLostFiles) return;
+        if (_hasGrown is null) return;
         if (_hasGrown()) throw new GuaranteeViolationException("LostFilesStopTheNode", $"{node.Name} wrote to a log file that has no name");
-        node.HasLostFiles = false;
+        (node.HasLostFiles, _hasGrown) = (false, null);
         if (node.HasProcess) cluster.Crash(node);
-        cluster.Wipe(node);
+        actions.LoseDisk(node);
     }
 
     private void Poll(TimeSpan deadline, TimeSpan downtime) => after(s_pollPeriod, () =>

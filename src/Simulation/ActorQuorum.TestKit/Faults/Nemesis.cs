@@ -78,10 +78,6 @@ public sealed class Nemesis
         After(_random.Between(BaseInterval / 2, MaxPause), StartFault);
     }
 
-    private static bool LosesDisk(FaultKind fault) =>
-        fault is FaultKind.Wipe or FaultKind.DamageLog or FaultKind.Reset or FaultKind.Solo or FaultKind.OldCopy or FaultKind.Restore
-            or FaultKind.LoseFiles;
-
     /// <summary>Chooses a node. Half of the faults target the leader if there is one, because this finds more bugs.</summary>
     private SimulatedNode ChooseNode()
     {
@@ -95,11 +91,7 @@ public sealed class Nemesis
     {
         var elections = _cluster.Coverage.Elections;
         if (elections > _seenElections && !_weighted.IsEmpty && _random.OneIn(3))
-        {
-            var fault = _random.Pick(_weighted);
-            if (!LosesDisk(fault)) _actions.Begin(fault, ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
-        }
-
+            _actions.Begin(_random.Pick(_weighted), ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
         _seenElections = elections;
         After(CheckPeriod, CheckForNewLeader);
     }

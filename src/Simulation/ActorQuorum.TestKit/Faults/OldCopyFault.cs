@@ -1,48 +1,96 @@
 using ActorQuorum.Core;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// The simulator's <see cref="FaultKind.OldCopy"/> fault: copies a node's data directory and later restarts the node from that stale copy,
-/// as after restoring a virtual machine snapshot. Half of the time the node is reset in between, so that the copy belongs to a directory
-/// that the cluster has already replaced.
+/// The simulator's <see cref="FaultKind.OldCopy"/> fault: restarts a node from an older copy of its data directory. Each fault backs up all
+/// running nodes, and later restores one node in one of two ways:
+/// <list type="bullet">
+/// <item>From the files of any earlier backup. The node detects that it runs on a copy.</item>
+/// <item>From a snapshot of its whole disk, which it cannot detect.</item>
+/// </list>
+/// Sometimes the node is reset in between, so that the copy belongs to a directory that the cluster has already replaced.
 /// </summary>
-internal sealed class OldCopyFault(
-    SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions, SimulatedNode node)
+internal sealed class OldCopyFault(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions)
 {
     private const int MaxAttempts = 30;
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(200);
 
-    public void Begin(TimeSpan duration)
+    private readonly List<Backup> _backups = [];
+
+    /// <summary>The backup from whose files each node was last restored.</summary>
+    private readonly Dictionary<SimulatedNode, Backup> _restored = [];
+
+    public void Begin(SimulatedNode node, TimeSpan duration)
     {
-        if (!actions.CanSurviveDiskLoss(node) || !node.IsDurable) return;
-        var copy = node.CopyDirectory();
-        if (random.OneIn(2)) actions.Begin(FaultKind.Reset, node, s_pause);
-        after(duration / 2, () => Stop(copy, duration, MaxAttempts));
+        if (!CanBackUp(node)) return;
+        _backups.AddRange(cluster.Nodes.Where(CanBackUp).Select(BackUp));
+        var backups = _backups.FindAll(backup => backup.Node == node);
+        var isWholeDisk = random.OneIn(2) && MayRollBackDisk(node);
+        if (random.OneIn(isWholeDisk ? 2 : 4)) actions.Begin(FaultKind.Reset, node, s_pause);
+        if (isWholeDisk) after(duration / 2, () => Retry(() => TryRollBackDisk(backups[^1], duration), MaxAttempts));
+        else after(duration / 2, () => Retry(() => TryRestoreFiles(random.Pick(backups), duration), MaxAttempts));
     }
 
-    private void Stop(DirectoryCopy copy, TimeSpan duration, int attempts)
-    {
-        if (!actions.CanSurviveDiskLoss(node))
-        {
-            if (attempts > 0) after(s_pause, () => Stop(copy, duration, attempts - 1));
-            return;
-        }
+    private static bool CanBackUp(SimulatedNode node) => node is { IsRunning: true, IsDurable: true, HasLostFiles: false };
 
+    private static Backup BackUp(SimulatedNode node) =>
+        new(node, node.CopyDirectory(), [node.Core.MembershipAt(Math.Min(node.DurableIndex, node.Core.Log.LastIndex)), node.Core.Membership]);
+
+    private void Retry(Func<bool> attempt, int attempts)
+    {
+        if (!attempt() && attempts > 0) after(s_pause, () => Retry(attempt, attempts - 1));
+    }
+
+    private bool TryRestoreFiles(Backup backup, TimeSpan duration)
+    {
+        var node = backup.Node;
+        var loss = node.IsCurrentDirectory(backup.Copy) ? DataLoss.Partial : DataLoss.Total;
+        if (!actions.MayLoseData(node, loss) || RollsBackEarlierMajority(backup)) return false;
         actions.StopForMaintenance(node);
-        after(s_pause, () => Restart(copy, duration));
+        cluster.RestoreCopy(node, backup.Copy);
+        node.HasCopiedFiles = true;
+        _restored[node] = backup;
+        after(s_pause, () => Start(node, duration));
+        return true;
     }
 
-    private void Restart(DirectoryCopy copy, TimeSpan duration)
+    /// <summary>
+    /// Whether the copies would be a majority in a configuration that one of them holds, such as the only voter of a cluster that has grown
+    /// since. They could then elect a leader among themselves.
+    /// </summary>
+    /// <remarks>Assumption: nobody rolls back the files of a majority of the members, here of the members at the time of the copy.</remarks>
+    private bool RollsBackEarlierMajority(Backup next)
     {
-        // Roll back in two cases. If the node was reset since the copy, the copy has another incarnation (directory ID), so the cluster
-        // recognizes it as outdated. Otherwise the cluster cannot tell, so the rollback must be harmless.
-        if (!node.HasProcess && (copy.Incarnation != node.Incarnation || IsSafeToRollBack(copy))) cluster.RestoreCopy(node, copy);
-        actions.StartNode(node);
+        var copies = _restored.Values.Where(backup => backup.Node != next.Node && backup.Node.HasCopiedFiles).Append(next).ToList();
+        return copies.SelectMany(backup => backup.Configurations).SelectMany(membership => new[] { membership.Voters, membership.Outgoing })
+            .Any(voters => 2 * voters.Count(voter => copies.Exists(backup => backup.Node.Id == voter.Id)) > voters.Length);
+    }
 
-        // Force an election, in which the stale node can vote before any leader has told it that its data is outdated.
-        if (random.OneIn(2) && cluster.Leader is { } leader) actions.Begin(FaultKind.Crash, leader, duration);
+    /// <summary>
+    /// Assumption: nobody rolls back a member's whole disk. The fault goes beyond that assumption only where the cluster can notice the
+    /// rollback in time, which needs healthy members that never change, because a member that is added again may bring any directory.
+    /// </summary>
+    private bool MayRollBackDisk(SimulatedNode node) =>
+        !cluster.ExpectsMembershipChanges && cluster.AreAllMembersHealthy && actions.MayLoseData(node, DataLoss.Total);
+
+    private bool TryRollBackDisk(Backup backup, TimeSpan duration)
+    {
+        var (node, copy, _) = backup;
+        if (!MayRollBackDisk(node)) return false;
+        actions.StopForMaintenance(node);
+        after(s_pause, () =>
+        {
+            // Roll back in two cases. If the node was reset since the copy, the copy has another incarnation (directory ID), so the cluster
+            // recognizes it as outdated. Otherwise the cluster cannot tell, so the rollback must be harmless.
+            if (!node.HasProcess && cluster.DataLossLimit.Allows(node, DataLoss.Total)
+                && (copy.Incarnation != node.Incarnation || IsHarmless(node, copy)))
+                cluster.RestoreCopy(node, copy);
+            Start(node, duration);
+        });
+        return true;
     }
 
     /// <summary>
@@ -50,12 +98,19 @@ internal sealed class OldCopyFault(
     /// unchanged since the copy, the node's snapshot is not ahead of its log, and every node is a registered voter (<c>Proven</c>) that has
     /// stored this node's last entry.
     /// </summary>
-    /// <remarks>
-    /// No algorithm is safe in other cases, because a new leader cannot distinguish a rolled-back member from a lagging one (see
-    /// docs/internals/protocols.md).
-    /// </remarks>
-    private bool IsSafeToRollBack(DirectoryCopy copy) =>
+    private bool IsHarmless(SimulatedNode node, DirectoryCopy copy) =>
         node.RecordedLog is { } log && log.State.Term == copy.State.Term && log.State.Vote == copy.State.Vote
         && node.SnapshotIndex <= log.LastIndex
         && cluster.Nodes.All(other => other.RecordedLog is { State.Proven: true } disk && disk.Contains(log.LastIndex, log.LastTerm));
+
+    private void Start(SimulatedNode node, TimeSpan duration)
+    {
+        actions.StartNode(node);
+
+        // Force an election, in which the stale node can vote before any leader has told it that its data is outdated.
+        if (random.OneIn(2) && cluster.Leader is { } leader) actions.Begin(FaultKind.Crash, leader, duration);
+    }
+
+    /// <summary>A copy of a node's directory, and the configurations that it may hold: the flushed one and the latest one.</summary>
+    private sealed record Backup(SimulatedNode Node, DirectoryCopy Copy, Membership[] Configurations);
 }

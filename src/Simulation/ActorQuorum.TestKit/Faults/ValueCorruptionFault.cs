@@ -8,8 +8,8 @@ namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
 /// The simulator's <see cref="FaultKind.DamageValues"/> fault: flips bits in, truncates or deletes the value files (which hold large
-/// values) or index files (the SSTables of the key index) of a running or stopped node. It acts only while all other members have intact
-/// copies, so that the node can repair itself from them.
+/// values) or index files (the SSTables of the key index) of a running or stopped node. The node must repair itself from the other
+/// members, so the fault stays within the <see cref="DataLossLimit"/>.
 /// </summary>
 internal sealed class ValueCorruptionFault(
     SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions, SimulatedNode node)
@@ -44,9 +44,7 @@ internal sealed class ValueCorruptionFault(
 
     private bool TryBegin()
     {
-        if (node.Values.Store is not { Files.IsEmpty: false } || !node.IsRunning || actions.IsDown(node)) return false;
-        if (cluster.Members.Count <= 2 || !cluster.HasHealthyMembers) return false;
-        if (cluster.Nodes.Any(other => other != node && other.Values.HasCorruption)) return false;
+        if (node.Values.Store is not { Files.IsEmpty: false } || !actions.MayLoseData(node, DataLoss.Partial)) return false;
         cluster.TraceFault("damage-values", node, $"value files of {node.Name} are damaged");
         return true;
     }

@@ -92,6 +92,15 @@ public record CoverageCounts
     /// <summary>The number of restarts from an older copy of a data directory.</summary>
     internal long OldCopies { get; set; }
 
+    /// <summary>The number of times that a minimal quorum served while other nodes were stopped or cut off.</summary>
+    internal long MinimalQuorums { get; set; }
+
+    /// <summary>The number of membership changes that left a single voter.</summary>
+    internal long ShrinksToOneVoter { get; set; }
+
+    /// <summary>The number of membership changes that added voters to a single voter.</summary>
+    internal long GrowthsFromOneVoter { get; set; }
+
     /// <summary>The number of times that a node waited for its disk long enough to report it.</summary>
     internal long HungDisks { get; set; }
 

@@ -41,7 +41,7 @@ public sealed class SweepTests(ITestOutputHelper output)
         bool InOneOf(int runs) => random.Next(runs) == 0;
         return new()
         {
-            Seed = (ulong)seed, Nodes = 3 + (seed % 3), Duration = TimeSpan.FromSeconds(15), Changes = seed % 2 == 0,
+            Seed = (ulong)seed, Nodes = 1 + (seed % 5), Duration = TimeSpan.FromSeconds(15), Changes = seed % 2 == 0,
             Snapshots = !InOneOf(3), Leases = !InOneOf(3), Compacts = InOneOf(2), CompactsItself = InOneOf(3), Upgrades = InOneOf(4),
         };
     }
@@ -69,7 +69,8 @@ public sealed class SweepTests(ITestOutputHelper output)
         Need(_counts.Snapshots), Need(_counts.Installs), Need(_counts.SnapshotsCut), Need(_counts.ChunksDamaged),
         Need(_counts.ChunksMisread), Need(_compactedByClients, 7), Need(_compactedByNodes, 3),
         Need(_counts.Changes, 60), Need(_counts.JointChanges, 10), Need(_counts.JointElections, 4), Need(_counts.Joins, 10),
-        Need(_counts.AnsweredByNewcomers, 500),
+        Need(_counts.AnsweredByNewcomers, 500), Need(_counts.ShrinksToOneVoter, 3), Need(_counts.GrowthsFromOneVoter, 3),
+        Need(_counts.MinimalQuorums, 10), Need(_counts.OldCopies, 3),
         Need(_counts.Installations), Need(_counts.UpgradesNeeded), Need(_counts.ReleasesTooOld),
         Need(_counts.KeepAlives, 250), Need(_counts.LeasesExpired, 100), Need(_counts.LocksTaken, 100),
         Need(_holders.Changed, 50), Need(_holders.Lost, 5), Need(_holders.Paused), Need(_holders.ReplacedWhilePaused),

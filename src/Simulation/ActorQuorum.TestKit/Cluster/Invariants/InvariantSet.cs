@@ -52,7 +52,7 @@ internal sealed class InvariantSet
             Snapshots = new(Committed, Coverage), new OneChangeInFlight(Coverage), new LatestConfigurationIsUsed(),
             new ConfigurationsOverlap(Committed, Coverage), new LostDiskStartsEmpty(),
             Leases = new(Committed, simulation, Coverage),
-            Features = new(nodes, Committed, Coverage), _requestNumbers, _votes,
+            Features = new(nodes, Committed, Coverage), _requestNumbers, _votes, Configurations = new(Committed),
         ];
     }
 
@@ -69,6 +69,8 @@ internal sealed class InvariantSet
     public LeasesLastTheirTtl Leases { get; }
 
     public FeaturesWaitForAll Features { get; }
+
+    public PossibleConfigurations Configurations { get; }
 
     /// <summary>Counts the situations that the run has exercised.</summary>
     public CoverageCounts Coverage { get; } = new();

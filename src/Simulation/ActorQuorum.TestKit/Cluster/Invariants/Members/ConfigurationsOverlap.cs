@@ -23,6 +23,8 @@ internal sealed class ConfigurationsOverlap(CommittedIsDurable committed, Covera
             var next = Membership.Decode(entry.Payload.Span);
             if (_last is { } last) Check(last, next, entry.Index);
             if (next.IsJoint) coverage.JointChanges++;
+            if (next is { IsJoint: true, Voters.Length: 1 }) coverage.ShrinksToOneVoter++;
+            if (next.Outgoing.Length == 1) coverage.GrowthsFromOneVoter++;
             _last = next;
         }
     }
