@@ -147,7 +147,9 @@ internal sealed class ReplayServer : IAsyncDisposable
         if (!ulong.TryParse(query["seed"], NumberStyles.None, CultureInfo.InvariantCulture, out var seed))
             throw CommandFailedException.Usage($"'{query["seed"]}' is not a seed. A seed is a whole number.");
         var defaults = RunSettings.Default;
-        var nodes = NumberRange.Check("nodes", (int)Number(query, "nodes", defaults.Nodes, int.MaxValue), 1, RunSettings.MaxNodes);
+        var nodes = query.ContainsKey("nodes")
+            ? NumberRange.Check("nodes", (int)Number(query, "nodes", 0, int.MaxValue), 1, RunSettings.MaxNodes)
+            : defaults.Nodes;
         var duration = TimeSpan.FromSeconds(Number(query, "duration", defaults.Duration.TotalSeconds, TimeSpan.FromHours(1).TotalSeconds));
         var length = TimeSpan.FromSeconds(
             Number(query, "length", RecordingWindow.DefaultLength.TotalSeconds, RecordingWindow.MaxLength.TotalSeconds));

@@ -7,18 +7,19 @@ namespace ActorQuorum.Cli.Simulations;
 
 /// <summary>
 /// The options of <c>aq simulate</c> that, together with a seed, fully determine a simulated Raft run. The duration is in virtual time.
+/// If <paramref name="Nodes"/> is null, the seed chooses the number of nodes.
 /// </summary>
-internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
+internal sealed record RunSettings(int? Nodes, TimeSpan Duration, string Faults)
 {
     public const int MaxNodes = 15;
 
     private readonly ImmutableArray<FaultKind> _faults = FaultNames.Parse(Faults);
 
-    public static RunSettings Default { get; } = new(5, TimeSpan.FromSeconds(30), "all");
+    public static RunSettings Default { get; } = new(null, TimeSpan.FromSeconds(30), "all");
 
     public SimulationOptions CreateOptions(ulong seed)
     {
-        var options = FullWorkload.For(seed) with { Nodes = Nodes, Duration = Duration, Faults = _faults };
+        var options = FullWorkload.For(seed) with { Nodes = GetNodes(seed), Duration = Duration, Faults = _faults };
 
         // With all faults, only some seeds have membership changes or an upgrade, because some bugs appear only without them.
         if (Faults == "all") return options;
@@ -27,7 +28,7 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
     }
 
     public string GetReplayCommand(ulong seed) =>
-        $"aq simulate --seed {seed} --nodes {Nodes} --duration {Duration.TotalSeconds} --faults {Faults}";
+        $"aq simulate --seed {seed} --nodes {GetNodes(seed)} --duration {Duration.TotalSeconds} --faults {Faults}";
 
     /// <summary>Returns the URL fragment that replays a run. Settings with default values are omitted.</summary>
     public string GetReplayFragment(ulong seed)
@@ -38,4 +39,6 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
         if (Faults != Default.Faults) address += $"&faults={Uri.EscapeDataString(Faults)}";
         return address;
     }
+
+    private int GetNodes(ulong seed) => Nodes ?? FullWorkload.For(seed).Nodes;
 }

@@ -47,6 +47,8 @@ internal sealed class SimulationBatch(RunSettings settings, TextWriter? trace, S
             + $"{_coverage.Values.CorruptedFiles} value files corrupted, {_coverage.Values.Repaired} values repaired, "
             + $"{_coverage.Values.InterruptedReclaims} power losses while space was reclaimed, "
             + $"{_coverage.Changes} membership changes, {_coverage.JointChanges} voter changes, {_coverage.Joins} joins, "
+            + $"{_coverage.ShrinksToOneVoter} changes to one voter, {_coverage.GrowthsFromOneVoter} from one voter, "
+            + $"{_coverage.MinimalQuorums} minimal quorums that served alone, "
             + $"{_coverage.LeasesGranted} leases, {_coverage.KeepAlives} keep-alives, {_coverage.LeasesExpired} leases expired, "
             + $"{_coverage.Answered} operations completed, {_coverage.Unknown} with an unknown outcome");
         if (Seeds.Count == 1 && _last is { } report)

@@ -11,6 +11,7 @@ internal static class FullWorkload
     public static SimulationOptions For(ulong seed) => new()
     {
         Seed = seed,
+        Nodes = RandomSettings.ChooseNodes(seed),
         Changes = seed % 2 == 0,
         Upgrades = seed % 3 == 0,
         Compacts = true,

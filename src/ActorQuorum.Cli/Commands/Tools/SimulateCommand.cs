@@ -15,17 +15,19 @@ namespace ActorQuorum.Cli.Commands.Tools;
 /// </summary>
 internal static class SimulateCommand
 {
+    private const int DefaultVotingNodes = 5;
+
     private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(500);
 
     public static Command Build()
     {
         var seed = new Option<ulong?>("--seed") { Description = "Run only this seed.", HelpName = "N" };
         var seeds = new Option<string?>("--seeds") { Description = "The range of seeds to run [default: 1..100].", HelpName = "A..B" };
-        var nodes = new Option<int>("--nodes")
+        var nodes = new Option<int?>("--nodes")
         {
-            Description = $"The number of nodes: 1 to {RunSettings.MaxNodes}, or 1 to 100 for the broadcast election.",
+            Description = $"The number of nodes: 1 to {RunSettings.MaxNodes}, or 1 to 100 for the broadcast election. By default, the "
+                + $"seed chooses 1 to 5, and the broadcast election has {DefaultVotingNodes}.",
             HelpName = "N",
-            DefaultValueFactory = _ => RunSettings.Default.Nodes,
         };
         var duration = new DurationOption(
             "--duration", "How long to inject faults, in virtual time",
@@ -86,7 +88,7 @@ internal static class SimulateCommand
                 var voting = new VotingSimulationOptions
                 {
                     Seed = range.First,
-                    Nodes = NumberRange.Check("--nodes", parsed.GetValue(nodes), 1, 100),
+                    Nodes = NumberRange.Check("--nodes", parsed.GetValue(nodes) ?? DefaultVotingNodes, 1, 100),
                     Duration = duration.GetValue(parsed),
                     Faults = FaultNames.ParseVoting(parsed.GetValue(faults)!),
                 };
@@ -94,7 +96,7 @@ internal static class SimulateCommand
             }
 
             var settings = new RunSettings(
-                NumberRange.Check("--nodes", parsed.GetValue(nodes), 1, RunSettings.MaxNodes),
+                parsed.GetValue(nodes) is { } count ? NumberRange.Check("--nodes", count, 1, RunSettings.MaxNodes) : null,
                 duration.GetValue(parsed),
                 parsed.GetValue(faults)!);
             if (!parsed.GetValue(view)) return RunAsync(settings, chosenRuns, range, parsed.GetValue(trace), cancellationToken);

@@ -102,12 +102,13 @@ function problem(error, given) {
     element('pre', null, element('code', null, `aq simulate ${words} --view`)));
 }
 
-function aboutRun({nodes = 5, duration = 30, faults = 'all'}, {slices, end}) {
+function aboutRun({nodes, duration = 30, faults = 'all'}, {slices, end}) {
   const [first, last] = [slices[0]?.at ?? 0, Math.min(end, (slices.at(-1)?.at ?? 0) + 1e6)];
   const described = faults === 'none'
     ? 'no faults'
     : `${/^[\d.]+$/.test(duration) ? `${duration} s` : duration} of faults${faults === 'all' ? '' : `: ${faults.replaceAll(',', ', ')}`}`;
-  return `${nodes} nodes, ${described}. `
+  const size = nodes ? `${nodes} nodes` : 'As many nodes as the seed chooses';
+  return `${size}, ${described}. `
     + `This part shows ${formatSeconds(first, 0)} to ${formatSeconds(last, 1)} of ${formatSeconds(end, 1)}.`;
 }
 
