@@ -12,6 +12,12 @@ internal sealed class SimulatedMachine(Simulation simulation)
     private const string LogThread = "disk";
     private const string MaintenanceThread = "snapshot-disk";
 
+    /// <summary>
+    /// A simulated start takes no time, whereas a real one takes longer than this, so that the clock advances between two directories.
+    /// </summary>
+    private static readonly TimeSpan s_minStartTime = TimeSpan.FromMilliseconds(2);
+
+    private (ulong Incarnation, TimeSpan At)? _lastCreation;
     private TimeSpan _logHangsUntil;
     private TimeSpan _diskHangsUntil;
 
@@ -55,7 +61,9 @@ internal sealed class SimulatedMachine(Simulation simulation)
     {
         var incarnations = new Incarnations(Clock, bound => (int)simulation.Random.Below(bound));
         incarnations.Exceed(KnownIncarnation);
+        if (simulation.Now - _lastCreation?.At < s_minStartTime) incarnations.Exceed(_lastCreation!.Value.Incarnation);
         var incarnation = incarnations.Next();
+        _lastCreation = (incarnation, simulation.Now);
         RecordIncarnation(incarnation);
         return incarnation;
     }

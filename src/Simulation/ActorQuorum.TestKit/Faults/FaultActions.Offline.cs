@@ -24,16 +24,21 @@ internal sealed partial class FaultActions
     }
 
     /// <summary>
-    /// Resets the node's data directory, as <c>aq reset</c> does. The node rejoins under its old name and never forms a new cluster. Like
-    /// the other faults here, this needs a node that stores its data on disk (<c>IsDurable</c>).
+    /// Resets the node's data directory, as <c>aq reset</c> does. The node rejoins under its old name and never forms a new cluster.
     /// </summary>
     private void Reset(SimulatedNode node, TimeSpan duration)
     {
-        if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable) return;
+        if (!MayReset(node)) return;
         StopForMaintenance(node);
         cluster.Reset(node);
         after(duration, () => StartNode(node));
     }
+
+    /// <summary>
+    /// Whether the node stores its data on disk, and a majority exists that can accept it again after a reset. None exists before the
+    /// bootstrap, which needs all initial members and in which a reset node takes no part.
+    /// </summary>
+    private bool MayReset(SimulatedNode node) => node.IsDurable && cluster.Committed > 0 && MayLoseData(node, DataLoss.Total);
 
     /// <summary>Runs the node solo for twice the fault's duration, and then makes it rejoin. Skips nodes with an empty log.</summary>
     /// <remarks>
@@ -41,7 +46,7 @@ internal sealed partial class FaultActions
     /// </remarks>
     private void MakeSolo(SimulatedNode node, TimeSpan duration)
     {
-        if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable || node.DurableIndex == 0 || node.Values.HasCorruption) return;
+        if (!MayReset(node) || node.DurableIndex == 0 || node.Values.HasCorruption) return;
         StopForMaintenance(node);
         RunSolo(cluster.MakeSolo(node), duration);
     }
@@ -113,7 +118,7 @@ internal sealed partial class FaultActions
         var node = random.Pick(cluster.Nodes);
 
         // The node must be an initial member, because a node rejects a restored directory while its configuration says to join a cluster.
-        if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable || node.Identity.IsJoining) return;
+        if (!MayReset(node) || node.Identity.IsJoining) return;
         StopForMaintenance(node);
         RunSolo(cluster.RestoreBackup(node, backup, ClusterIntent.Fork), duration);
     }

@@ -241,7 +241,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// </remarks>
     private void SetWallClock(SimulatedNode node)
     {
-        if (cluster.Invariants.Configurations.Committed is null) return;
+        if (cluster.Committed == 0) return;
         var error = random.OneIn(2) ? TimeSpan.FromHours(1) : random.Below(MaxWallClockError);
         node.Machine.WallClockError = random.OneIn(2) ? error : -error;
         cluster.TraceFault(
