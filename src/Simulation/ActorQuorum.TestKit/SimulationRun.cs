@@ -181,7 +181,7 @@ public sealed class SimulationRun
         Cluster.Network.SnapshotCutPerThousand = 0;
         Cluster.Network.CorruptedPerThousand = 0;
         Cluster.Network.MisreadPerThousand = 0;
-        RequireRecovery(windows);
+        RequireRecovery(nemesis, windows);
         Programs.Host.ThrowIfRanOnOtherThread();
         RequireLinearizable(cancellationToken);
         return new(_options.Seed, Cluster.TraceHash, Cluster.Now, Cluster.Steps, Cluster.Coverage);
@@ -256,15 +256,18 @@ public sealed class SimulationRun
     }
 
     /// <summary>
-    /// Whether all members have reached the current feature level (the cluster version), or cannot reach it because a member is not
-    /// running.
+    /// Whether all members have reached the current feature level (the cluster version), or cannot reach it because a learner has never
+    /// been started, as the manual's rule for upgrades says.
     /// </summary>
     private bool HasFinalFeatureLevel() => Cluster.Leader is { } leader
         && (Cluster.Members.Count < leader.Core.Membership.Members.Length
             || Cluster.Members.All(node => node.Level == FeatureLevel.Current));
 
+    private bool CanAllMembersVote() => Cluster.RepairsInProgress == 0
+        && Cluster.Members.All(node => node.CanVote && !node.HasCopiedFiles && !Cluster.IsOutdated(node));
+
     /// <summary>The liveness phase: waits for the cluster to recover, then checks that all members have the same state.</summary>
-    private void RequireRecovery(WindowsDisks? windows)
+    private void RequireRecovery(Nemesis nemesis, WindowsDisks? windows)
     {
         try
         {
@@ -284,9 +287,8 @@ public sealed class SimulationRun
             if (_options.Changes) Cluster.RunUntilSettled(SettleSeconds);
             Cluster.RunUntilConverged(SettleSeconds);
             Cluster.RunUntil(() => !Cluster.HasCorruption, "all damage is repaired", SettleSeconds);
-            Cluster.RunUntil(
-                () => Cluster.RepairsInProgress == 0 && Cluster.Members.All(node => node.CanVote && !Cluster.IsOutdated(node)),
-                "every node may vote again", SettleSeconds);
+            Cluster.RunUntil(CanAllMembersVote, "every node may vote again", SettleSeconds);
+            if (nemesis.RestoreFormerSoleVoter()) Cluster.RunUntil(CanAllMembersVote, "a former sole voter has caught up", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Actors!.View.IsDivergent), "every member serves", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);

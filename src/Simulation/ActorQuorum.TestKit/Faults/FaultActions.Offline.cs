@@ -14,6 +14,9 @@ internal sealed partial class FaultActions
     private readonly List<FileLossFault> _fileLosses = [];
     private OldCopyFault? _oldCopies;
 
+    /// <inheritdoc cref="OldCopyFault.RestoreFormerSoleVoter"/>
+    public bool RestoreFormerSoleVoter() => _oldCopies?.RestoreFormerSoleVoter() == true;
+
     private void LoseFiles(SimulatedNode node, TimeSpan duration)
     {
         if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable) return;

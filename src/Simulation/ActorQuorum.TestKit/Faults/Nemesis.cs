@@ -68,6 +68,9 @@ public sealed class Nemesis
     /// <summary>Kills a node and starts it again after a while, unless a fault has already taken it down.</summary>
     internal void Restart(SimulatedNode node, TimeSpan downtime) => _actions.TakeDown(node, CrashMode.ProcessOnly, downtime);
 
+    /// <inheritdoc cref="OldCopyFault.RestoreFormerSoleVoter"/>
+    internal bool RestoreFormerSoleVoter() => _actions.RestoreFormerSoleVoter();
+
     /// <summary>Additionally cuts the power of random nodes just before specific disk operations.</summary>
     internal void CutPowerAtDiskCalls() => new PowerCuts(_cluster, _random, After, _actions).Begin();
 

@@ -34,10 +34,28 @@ internal sealed class OldCopyFault(SimulatedCluster cluster, SplitMix64 random, 
         else after(duration / 2, () => Retry(() => TryRestoreFiles(random.Pick(backups), duration), MaxAttempts));
     }
 
+    /// <summary>
+    /// Restores a member of a healthy cluster from a backup in which it was the only voter, or returns false if there is no such backup.
+    /// The member must hear from the others instead of electing itself.
+    /// </summary>
+    /// <remarks>This happens only after the faults. Assumption: such a copy is not cut off from its cluster while it starts.</remarks>
+    public bool RestoreFormerSoleVoter()
+    {
+        var backups = _backups.FindAll(backup => backup.WasSoleVoter && cluster.Members.Contains(backup.Node)
+            && cluster.Voters.Any(voter => voter != backup.Node.Name) && cluster.DataLossLimit.Allows(backup.Node, backup.Loss));
+        if (backups.Count == 0) return false;
+        var backup = random.Pick(backups);
+        cluster.Crash(backup.Node);
+        RestoreFiles(backup);
+        cluster.Restart(backup.Node);
+        cluster.Coverage.FormerSoleVoters++;
+        return true;
+    }
+
     private static bool CanBackUp(SimulatedNode node) => node is { IsRunning: true, IsDurable: true, HasLostFiles: false };
 
-    private static Backup BackUp(SimulatedNode node) =>
-        new(node, node.CopyDirectory(), [node.Core.MembershipAt(Math.Min(node.DurableIndex, node.Core.Log.LastIndex)), node.Core.Membership]);
+    private static Backup BackUp(SimulatedNode node) => new(
+        node, node.CopyDirectory(), [node.Core.MembershipAt(Math.Min(node.DurableIndex, node.Core.Log.LastIndex)), node.Core.Membership]);
 
     private void Retry(Func<bool> attempt, int attempts)
     {
@@ -47,21 +65,25 @@ internal sealed class OldCopyFault(SimulatedCluster cluster, SplitMix64 random, 
     private bool TryRestoreFiles(Backup backup, TimeSpan duration)
     {
         var node = backup.Node;
-        var loss = node.IsCurrentDirectory(backup.Copy) ? DataLoss.Partial : DataLoss.Total;
-        if (!actions.MayLoseData(node, loss) || RollsBackEarlierMajority(backup)) return false;
+        if (!actions.MayLoseData(node, backup.Loss) || RollsBackEarlierMajority(backup)) return false;
         actions.StopForMaintenance(node);
-        cluster.RestoreCopy(node, backup.Copy);
-        node.HasCopiedFiles = true;
-        _restored[node] = backup;
+        RestoreFiles(backup);
         after(s_pause, () => Start(node, duration));
         return true;
     }
 
+    private void RestoreFiles(Backup backup)
+    {
+        cluster.RestoreCopy(backup.Node, backup.Copy);
+        backup.Node.HasCopiedFiles = true;
+        _restored[backup.Node] = backup;
+    }
+
     /// <summary>
-    /// Whether the copies would be a majority in a configuration that one of them holds, such as the only voter of a cluster that has grown
-    /// since. They could then elect a leader among themselves.
+    /// Whether the copies would be a majority in a configuration that one of them holds. They could then elect a leader among
+    /// themselves while a fault cuts them off.
     /// </summary>
-    /// <remarks>Assumption: nobody rolls back the files of a majority of the members, here of the members at the time of the copy.</remarks>
+    /// <remarks>Assumption: nobody rolls back the files of a majority, here of the members at the time of the copy.</remarks>
     private bool RollsBackEarlierMajority(Backup next)
     {
         var copies = _restored.Values.Where(backup => backup.Node != next.Node && backup.Node.HasCopiedFiles).Append(next).ToList();
@@ -112,5 +134,10 @@ internal sealed class OldCopyFault(SimulatedCluster cluster, SplitMix64 random, 
     }
 
     /// <summary>A copy of a node's directory, and the configurations that it may hold: the flushed one and the latest one.</summary>
-    private sealed record Backup(SimulatedNode Node, DirectoryCopy Copy, Membership[] Configurations);
+    private sealed record Backup(SimulatedNode Node, DirectoryCopy Copy, Membership[] Configurations)
+    {
+        public DataLoss Loss => Node.IsCurrentDirectory(Copy) ? DataLoss.Partial : DataLoss.Total;
+
+        public bool WasSoleVoter => Configurations.Any(membership => membership.Voters is [var voter] && voter.Id == Node.Id);
+    }
 }

@@ -92,6 +92,9 @@ public record CoverageCounts
     /// <summary>The number of restarts from an older copy of a data directory.</summary>
     internal long OldCopies { get; set; }
 
+    /// <summary>The number of those copies that were made when the node was the only voter.</summary>
+    internal long FormerSoleVoters { get; set; }
+
     /// <summary>The number of times that a minimal quorum served while other nodes were stopped or cut off.</summary>
     internal long MinimalQuorums { get; set; }
 

@@ -70,7 +70,7 @@ public sealed class SweepTests(ITestOutputHelper output)
         Need(_counts.ChunksMisread), Need(_compactedByClients, 7), Need(_compactedByNodes, 3),
         Need(_counts.Changes, 60), Need(_counts.JointChanges, 10), Need(_counts.JointElections, 4), Need(_counts.Joins, 10),
         Need(_counts.AnsweredByNewcomers, 500), Need(_counts.ShrinksToOneVoter, 3), Need(_counts.GrowthsFromOneVoter, 3),
-        Need(_counts.MinimalQuorums, 10), Need(_counts.OldCopies, 3),
+        Need(_counts.MinimalQuorums, 10), Need(_counts.OldCopies, 3), Need(_counts.FormerSoleVoters),
         Need(_counts.Installations), Need(_counts.UpgradesNeeded), Need(_counts.ReleasesTooOld),
         Need(_counts.KeepAlives, 250), Need(_counts.LeasesExpired, 100), Need(_counts.LocksTaken, 100),
         Need(_holders.Changed, 50), Need(_holders.Lost, 5), Need(_holders.Paused), Need(_holders.ReplacedWhilePaused),
