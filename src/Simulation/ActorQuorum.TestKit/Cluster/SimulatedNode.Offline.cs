@@ -19,7 +19,7 @@ public sealed partial class SimulatedNode
     /// </summary>
     private int _era;
 
-    /// <summary>The last durable index before an older copy replaced the data directory; otherwise zero.</summary>
+    /// <summary>The last durable index before an older copy replaced the data directory, until a detected copy has caught up.</summary>
     private long _indexBeforeRollback;
 
     /// <summary>Whether files were deleted under the running node, and its disk has not been replaced yet.</summary>
@@ -83,7 +83,7 @@ public sealed partial class SimulatedNode
     /// <summary>Rolls the data directory back to a copy that <see cref="CopyDirectory"/> made earlier.</summary>
     internal void RestoreCopy(DirectoryCopy copy)
     {
-        var (lastIndex, isCurrent) = (DurableIndex, IsCurrentDirectory(copy));
+        var (lastIndex, isCurrent) = (Math.Max(DurableIndex, _indexBeforeRollback), IsCurrentDirectory(copy));
         WipeDisk();
         HasLostDirectory = !isCurrent;
         Options = Options with { Join = copy.Join };

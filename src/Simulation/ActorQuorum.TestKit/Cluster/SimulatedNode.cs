@@ -315,7 +315,7 @@ public sealed partial class SimulatedNode
         {
             // HasCopiedFiles tells a starting node that its data directory was restored from a file backup. Clear it once the Raft core has
             // stopped treating the directory as a copy, so that the next start is a normal one.
-            HasCopiedFiles = HasCopiedFiles && Actors?.Core.IsCopy != false;
+            if (HasCopiedFiles && Actors?.Core.IsCopy == false) (HasCopiedFiles, _indexBeforeRollback) = (false, 0);
             HasLostDirectory = HasLostDirectory && (!IsDirectoryRegistered || HasCopiedFiles);
             StorageKeepsItsDescriptors.Check(this);
             Invariants.Stepped(this);

@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 /// <summary>
 /// Raft figure 2: the entries that a leader considers replicated on a follower are on that follower's disk. Followers that have
-/// lost their disk or moved to a later term are skipped, because the leader may not know about that yet.
+/// lost or rolled back their disk, or moved to a later term, are skipped, because the leader may not know about that yet.
 /// </summary>
 internal sealed class ReplicatedEntriesAreDurable(IReadOnlyList<SimulatedNode> nodes) : ClusterInvariant
 {
@@ -17,7 +17,8 @@ internal sealed class ReplicatedEntriesAreDurable(IReadOnlyList<SimulatedNode> n
                 continue;
 
             // A different incarnation (data directory ID) means that the follower has lost its disk.
-            if (other.Incarnation != follower.Incarnation || disk.State.Term > node.Core.Term || other.HasLostEntriesInRollback) continue;
+            if (other.Incarnation != follower.Incarnation || disk.State.Term > node.Core.Term) continue;
+            if (other.HasCopiedFiles || other.HasLostEntriesInRollback) continue;
             var log = node.Core.Log;
             if (follower.MatchIndex <= Math.Max(log.BaseIndex, other.SnapshotIndex))
             {
