@@ -206,6 +206,9 @@ internal sealed partial class RaftCore
     {
         Invariant.Check(term > Term || Role != Role.Leader, $"two leaders in term {term}: {Self} and {leader}");
         Invariant.Check(term > Term || Leader.IsNone || Leader == leader, $"two leaders in term {term}: {Leader} and {leader}");
+
+        // Only the uninterrupted time under one leader shows that the cluster can do without this directory (see NeedsNewDirectory).
+        if (term > Term || !HasActiveLeader) _outdatedSince = null;
         if (term > Term || Leader != leader)
         {
             _verifiedIndex = 0;

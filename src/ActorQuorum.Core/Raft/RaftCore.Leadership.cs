@@ -118,10 +118,9 @@ internal sealed partial class RaftCore
             return;
         }
 
-        var hadLeader = HasActiveLeader && heartbeat.Term == Term;
         Follow(heartbeat.Term, heartbeat.From);
         _session = heartbeat.Session;
-        CheckDirectory(heartbeat, hadLeader);
+        CheckDirectory(heartbeat);
 
         // Commit only entries verified by an AppendEntries from this leader. Later entries may conflict with its log.
         Commit(Math.Min(heartbeat.CommitIndex, _verifiedIndex));

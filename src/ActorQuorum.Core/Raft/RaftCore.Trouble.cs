@@ -60,10 +60,7 @@ internal sealed partial class RaftCore
     /// acknowledged, so a voting member must have that entry. If it does not, it may also have forgotten votes.
     /// </summary>
     /// <param name="heartbeat">The leader's heartbeat. A commit term of zero means unknown, so only the index is compared.</param>
-    /// <param name="hadLeader">
-    /// Whether this leader was already active. If not, the wait before discarding an outdated directory starts again.
-    /// </param>
-    private void CheckDirectory(Heartbeat heartbeat, bool hadLeader)
+    private void CheckDirectory(Heartbeat heartbeat)
     {
         var hasEntry = heartbeat.CommitTerm == 0
             ? heartbeat.CommitIndex <= _log.LastIndex
@@ -77,6 +74,6 @@ internal sealed partial class RaftCore
         var lacksEntry = CanVote && !hasEntry && !IsIgnoredByLeader;
         _hasLostEntries |= lacksEntry && !_directory.IsUnconfirmedCopy;
         var isOutdated = lacksEntry || _hasLostEntries || IsIgnoredByLeader;
-        _outdatedSince = !isOutdated ? null : hadLeader ? _outdatedSince ?? _now : _now;
+        _outdatedSince = isOutdated ? _outdatedSince ?? _now : null;
     }
 }

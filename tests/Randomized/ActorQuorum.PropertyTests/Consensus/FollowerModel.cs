@@ -115,7 +115,11 @@ internal sealed class FollowerModel
 
     private List<RaftMessage> Send(RaftMessage message) => [.. _node.Turn(new Received(message)).Messages];
 
-    private void HearLeader() => (_heardAt, _isAheadOfCandidate) = (Now, false);
+    private void HearLeader(bool isSameLeader)
+    {
+        (_heardAt, _isAheadOfCandidate) = (Now, false);
+        if (!isSameLeader) _outdatedSince = null;
+    }
 
     private bool Has(long index, long term) =>
         index <= Core.Log.LastIndex && (index < Core.Log.BaseIndex || Core.Log.TermAt(index) == term);
@@ -154,13 +158,13 @@ internal sealed class FollowerModel
         if (reply is null) return;
         if (!isStale)
         {
-            HearLeader();
+            HearLeader(continues);
             (_checkedTerm, _isIgnored) = (term, beat.KnownIncarnation > Incarnation);
             _isUnconfirmedCopy &= beat.CaughtUpCopyId != CopyId;
             var lacksEntry = Core.CanVote && !_isIgnored && (isAhead || isOtherTerm);
             _hasLost |= lacksEntry && !_isUnconfirmedCopy;
             var isOutdated = lacksEntry || _hasLost || _isIgnored;
-            if (!continues || !isOutdated) _outdatedSince = null;
+            if (!isOutdated) _outdatedSince = null;
             if (isOutdated) _outdatedSince ??= Now;
         }
 
@@ -190,7 +194,7 @@ internal sealed class FollowerModel
             Founding = PickFounding(), Session = _random.Next(9),
         };
         var isHeard = !_hasLost && term >= Core.Term && !(Core.CanVote && append.Founding == 7);
-        if (isHeard) HearLeader();
+        if (isHeard) HearLeader(HasLeader && term == Core.Term);
         var isStored = Send(append).OfType<AppendEntriesReply>().Any(reply => reply.IsSuccess && reply.Session == append.Session);
         Check.Equal(isHeard && _installing is null, isStored, _node);
         Check.Equal(isStored ? last + 1 : last, Core.Log.LastIndex, _node);
@@ -207,7 +211,7 @@ internal sealed class FollowerModel
         var isHeard = term >= Core.Term && (founders == 3 || !Core.CanVote);
         var isTaken = isHeard && !_hasLost && _installing is null;
         var isNeeded = isNew || isDamaged || (isStuck && index > Core.AppliedIndex);
-        if (isHeard) HearLeader();
+        if (isHeard) HearLeader(HasLeader && term == Core.Term);
         var effects = _node.Turn(
             new SnapshotArrived(GetLeader(term), term, snapshot) { IsNeededToApply = isStuck, IsStateDamaged = isDamaged });
         Check.Equal(isTaken && isNeeded, effects.InstallSnapshot is not null, _node);
