@@ -60,7 +60,8 @@ internal sealed class DataLossLimit(SimulatedCluster cluster)
             bool HoldsAmong(Func<ClusterMember, bool> isVoter)
             {
                 var affected = members.Count(each => each.Loss != DataLoss.None && (isVoter(each.Member) || each.Member.IsLearner));
-                var intact = members.Count(each => each.Loss == DataLoss.None && isVoter(each.Member) && !changing.Contains(each.Member.Id));
+                var intact = members.Count(
+                    each => each.Loss == DataLoss.None && isVoter(each.Member) && !changing.Contains(each.Member.Id));
                 return affected == 0 || intact > affected || (isOnlyPartial && intact == 1);
             }
         }

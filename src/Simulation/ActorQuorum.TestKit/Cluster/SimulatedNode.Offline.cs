@@ -77,7 +77,7 @@ public sealed partial class SimulatedNode
 
     internal DirectoryCopy CopyDirectory() => new(Disk.Image(), _era, Incarnation, RecordedLog!.State, Options.Join);
 
-    /// <summary>Whether the copy is of the node's present directory, and was made after the cluster had registered that directory.</summary>
+    /// <summary>Whether the copy is of the node's present directory, and was made after the cluster had registered it.</summary>
     internal bool IsCurrentDirectory(DirectoryCopy copy) => !HasLostDirectory && copy.Incarnation == Incarnation && copy.State.Proven;
 
     /// <summary>Rolls the data directory back to a copy that <see cref="CopyDirectory"/> made earlier.</summary>

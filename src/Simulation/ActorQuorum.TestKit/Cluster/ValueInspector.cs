@@ -102,7 +102,7 @@ internal sealed class ValueInspector(SimulatedNode node)
         if (FindUnreadable() is { } location) return $"{node.Name} cannot read the value in {store.Files.Describe(location)}";
 
         // Any value that is still unreadable was compacted and is kept only for a slow watch. The node cannot repair such a value, so its
-        // file does not count as garbage.
+        // file does not count as garbage. Assumption: a disk keeps what it has flushed.
         var exemptPaths = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location)))
             .ToHashSet();
 

@@ -105,7 +105,7 @@ internal sealed partial class FaultActions
                 export.Read(0, backup);
             }
 
-            // A backup may fail if another fault has corrupted one of the node's value files.
+            // A backup may fail if another fault has corrupted one of the node's value files. Assumption: a disk keeps what it has flushed.
             catch (QuorumException rejection) when (rejection.Error == QuorumError.Refused && source.Values.WasCorrupted)
             {
                 return;

@@ -99,7 +99,10 @@ public sealed class Nemesis
         After(CheckPeriod, CheckForNewLeader);
     }
 
-    /// <summary>Restarts nodes that have stopped themselves, after closing their connections.</summary>
+    /// <summary>
+    /// Restarts nodes that have stopped themselves, after closing their connections. The manual guarantees such a stop after a failed write
+    /// (fail-stop), and the invariant <c>NoUnexpectedStop</c> rejects other reasons.
+    /// </summary>
     private void RestartStopped()
     {
         foreach (var node in _cluster.Nodes)

@@ -66,7 +66,8 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
             }
             catch (QuorumException failure)
             {
-                // A backup may fail if the disk is full, or if a fault has corrupted one of the node's value files.
+                // A backup may fail if the disk is full, or if a fault has corrupted one of the node's value files. Assumption: a disk
+                // keeps what it has flushed.
                 var isExpected = failure.Error == QuorumError.NoSpace || (failure.Error == QuorumError.Refused && node.Values.WasCorrupted);
                 if (!isExpected) throw Violation(node, $"fails although the node is running: {failure.InnerException?.Message}");
             }

@@ -91,6 +91,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
 
         // A node whose state has diverged takes a snapshot of that state before it asks for a replacement, so this snapshot cannot match
         // the log. Compare it anyway if the only corrupt key is MemoryCorruption.Key, because ReadDigest undoes that bit flip.
+        // Assumption: memory keeps what was written to it.
         var hasIrreversibleCorruption = node.Actors!.View is { HasDivergedState: true, NeedsReplacementState: false }
             && node.CorruptedKeys.Any(key => key != MemoryCorruption.Key);
         foreach (var digest in hasIrreversibleCorruption ? [] : ReadDigests(node, snapshot))
@@ -132,7 +133,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     /// </summary>
     private static string[] ReadDigestsOfCorrupt(SimulatedNode node, SnapshotFile snapshot, ValueStore values)
     {
-        // Skip a snapshot whose keys are in index files (SSTables).
+        // Skip a snapshot whose keys are in index files (SSTables). Assumption: a disk keeps what it has flushed.
         if (snapshot.References!.Keys is not null) return [];
         using var expanded = new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values);
         try
