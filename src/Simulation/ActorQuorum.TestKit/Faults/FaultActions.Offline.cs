@@ -11,31 +11,45 @@ internal sealed partial class FaultActions
     private const int BackupReaders = 3;
 
     private readonly List<SoloRun> _soloRuns = [];
-    private FileLossFault? _fileLoss;
+    private readonly List<FileLossFault> _fileLosses = [];
+    private OldCopyFault? _oldCopies;
+
+    /// <inheritdoc cref="OldCopyFault.RestoreFormerSoleVoter"/>
+    public bool RestoreFormerSoleVoter() => _oldCopies?.RestoreFormerSoleVoter() == true;
 
     private void LoseFiles(SimulatedNode node, TimeSpan duration)
     {
-        if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;
-        _fileLoss = new(cluster, random, after, this, node);
-        if (_fileLoss.TryBegin(duration)) _downNodes.Add(node.Number);
+        if (!MayLoseData(node, DataLoss.Total) || !node.IsDurable) return;
+        var fileLoss = new FileLossFault(cluster, random, after, this, node);
+        if (!fileLoss.TryBegin(duration)) return;
+        _fileLosses.Add(fileLoss);
+        _downNodes.Add(node.Number);
     }
 
     /// <summary>
-    /// Resets the node's data directory, as <c>aq reset</c> does. The node rejoins under its old name and never forms a new cluster. Like
-    /// the other faults here, this needs a node that stores its data on disk (<c>IsDurable</c>).
+    /// Resets the node's data directory, as <c>aq reset</c> does. The node rejoins under its old name and never forms a new cluster.
     /// </summary>
     private void Reset(SimulatedNode node, TimeSpan duration)
     {
-        if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;
+        if (!MayReset(node)) return;
         StopForMaintenance(node);
         cluster.Reset(node);
         after(duration, () => StartNode(node));
     }
 
+    /// <summary>
+    /// Whether the node stores its data on disk, and a majority exists that can accept it again after a reset. None exists before the
+    /// bootstrap, which needs all initial members and in which a reset node takes no part.
+    /// </summary>
+    private bool MayReset(SimulatedNode node) => node.IsDurable && cluster.Committed > 0 && MayLoseData(node, DataLoss.Total);
+
     /// <summary>Runs the node solo for twice the fault's duration, and then makes it rejoin. Skips nodes with an empty log.</summary>
+    /// <remarks>
+    /// A node with corrupt values is skipped too, because it would have the only copy. Assumption: a disk keeps what it has flushed.
+    /// </remarks>
     private void MakeSolo(SimulatedNode node, TimeSpan duration)
     {
-        if (!CanSurviveDiskLoss(node) || !node.IsDurable || node.DurableIndex == 0) return;
+        if (!MayReset(node) || node.DurableIndex == 0 || node.Values.HasCorruption) return;
         StopForMaintenance(node);
         RunSolo(cluster.MakeSolo(node), duration);
     }
@@ -91,7 +105,7 @@ internal sealed partial class FaultActions
                 export.Read(0, backup);
             }
 
-            // A backup may fail if another fault has corrupted one of the node's value files.
+            // A backup may fail if another fault has corrupted one of the node's value files. Assumption: a disk keeps what it has flushed.
             catch (QuorumException rejection) when (rejection.Error == QuorumError.Refused && source.Values.WasCorrupted)
             {
                 return;
@@ -106,9 +120,8 @@ internal sealed partial class FaultActions
     {
         var node = random.Pick(cluster.Nodes);
 
-        // The restore destroys the node's data, which the cluster must be able to survive. The node must also store its data on disk, and
-        // be an initial member.
-        if (!CanSurviveDiskLoss(node) || !node.IsDurable || node.Identity.IsJoining) return;
+        // The node must be an initial member, because a node rejects a restored directory while its configuration says to join a cluster.
+        if (!MayReset(node) || node.Identity.IsJoining) return;
         StopForMaintenance(node);
         RunSolo(cluster.RestoreBackup(node, backup, ClusterIntent.Fork), duration);
     }

@@ -68,6 +68,9 @@ public sealed class Nemesis
     /// <summary>Kills a node and starts it again after a while, unless a fault has already taken it down.</summary>
     internal void Restart(SimulatedNode node, TimeSpan downtime) => _actions.TakeDown(node, CrashMode.ProcessOnly, downtime);
 
+    /// <inheritdoc cref="OldCopyFault.RestoreFormerSoleVoter"/>
+    internal bool RestoreFormerSoleVoter() => _actions.RestoreFormerSoleVoter();
+
     /// <summary>Additionally cuts the power of random nodes just before specific disk operations.</summary>
     internal void CutPowerAtDiskCalls() => new PowerCuts(_cluster, _random, After, _actions).Begin();
 
@@ -77,10 +80,6 @@ public sealed class Nemesis
         _actions.Begin(_random.Pick(_weighted), ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
         After(_random.Between(BaseInterval / 2, MaxPause), StartFault);
     }
-
-    private static bool LosesDisk(FaultKind fault) =>
-        fault is FaultKind.Wipe or FaultKind.DamageLog or FaultKind.Reset or FaultKind.Solo or FaultKind.OldCopy or FaultKind.Restore
-            or FaultKind.LoseFiles;
 
     /// <summary>Chooses a node. Half of the faults target the leader if there is one, because this finds more bugs.</summary>
     private SimulatedNode ChooseNode()
@@ -95,16 +94,15 @@ public sealed class Nemesis
     {
         var elections = _cluster.Coverage.Elections;
         if (elections > _seenElections && !_weighted.IsEmpty && _random.OneIn(3))
-        {
-            var fault = _random.Pick(_weighted);
-            if (!LosesDisk(fault)) _actions.Begin(fault, ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
-        }
-
+            _actions.Begin(_random.Pick(_weighted), ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
         _seenElections = elections;
         After(CheckPeriod, CheckForNewLeader);
     }
 
-    /// <summary>Restarts nodes that have stopped themselves, after closing their connections.</summary>
+    /// <summary>
+    /// Restarts nodes that have stopped themselves, after closing their connections. The manual guarantees such a stop after a failed write
+    /// (fail-stop), and the invariant <c>NoUnexpectedStop</c> rejects other reasons.
+    /// </summary>
     private void RestartStopped()
     {
         foreach (var node in _cluster.Nodes)
