@@ -1,4 +1,3 @@
-using ActorQuorum.Explorer.Model;
 using ActorQuorum.Explorer.Searches;
 using ActorQuorum.Explorer.Steps;
 
