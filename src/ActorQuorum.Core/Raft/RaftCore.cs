@@ -54,7 +54,7 @@ internal sealed partial class RaftCore
         _catchUp = new(options.CatchUpRateBytes);
         _log = new(durable.Entries, durable.Base);
         _state = durable.State;
-        _directory = new(options);
+        _directory = new(options.IsCopy, options.IsCopyConfirmed, options.CopyId, options.CopyListenTime);
         Branch = options.Branch;
         _now = _lastTick = now;
         _memberships = new(_state.Founding.IsEmpty ? Membership.Unbound(options.Members) : new(_state.Founding));

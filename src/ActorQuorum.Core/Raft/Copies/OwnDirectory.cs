@@ -19,7 +19,7 @@ namespace ActorQuorum.Core.Raft.Copies;
 /// without copies, or by all voters. Such a commit proves that no later leader existed when the copy started. It also voids the forgotten
 /// votes, because their candidates lack the entry and can no longer win (§5.4.1).</para>
 /// </remarks>
-internal sealed class OwnDirectory(RaftOptions options)
+internal sealed class OwnDirectory(bool isCopy, bool isConfirmed, ulong copyId, TimeSpan listenTime)
 {
     private TimeSpan? _listeningEnd;
 
@@ -27,13 +27,13 @@ internal sealed class OwnDirectory(RaftOptions options)
     private Membership? _outdatedMembership;
 
     /// <summary>Whether the directory is a copy, and has not caught up with a leader since the member started.</summary>
-    public bool IsCopy { get; private set; } = options.IsCopy;
+    public bool IsCopy { get; private set; } = isCopy;
 
     /// <summary>Whether the directory is a copy for which no operator has confirmed that it lacks nothing.</summary>
-    public bool IsUnconfirmedCopy => IsCopy && !options.IsCopyConfirmed;
+    public bool IsUnconfirmedCopy => IsCopy && !isConfirmed;
 
     /// <summary>The ID of this start on an unconfirmed copy, and otherwise zero.</summary>
-    public ulong CopyId => IsUnconfirmedCopy ? options.CopyId : 0;
+    public ulong CopyId => IsUnconfirmedCopy ? copyId : 0;
 
     public void OnCaughtUp() => IsCopy = false;
 
@@ -41,7 +41,7 @@ internal sealed class OwnDirectory(RaftOptions options)
     /// Returns until when a copy that is its own only voter waits before it campaigns, counted from the first call. The cluster may have
     /// grown since the copy was made, and then only a message from one of the new members can reveal that.
     /// </summary>
-    public TimeSpan Listen(TimeSpan now) => _listeningEnd ??= now + options.CopyListenTime;
+    public TimeSpan Listen(TimeSpan now) => _listeningEnd ??= now + listenTime;
 
     /// <summary>Records that the cluster has members which <paramref name="membership"/> lacks, and that they have a newer log.</summary>
     public void MarkOutdated(Membership membership) => _outdatedMembership = membership;

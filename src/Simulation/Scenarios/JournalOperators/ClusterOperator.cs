@@ -12,7 +12,7 @@ namespace ActorQuorum.Proofs.JournalOperators;
 /// It leaves out three restores that concern the routing map, which assigns persistence IDs to clusters:
 /// <list type="bullet">
 /// <item>The cluster <c>first</c> never returns to a time before it had a map, because the applications name no other cluster
-/// (docs/reference/journal-clusters.md, "A backup of <c>first</c> from before the journal grew").</item>
+/// (docs/reference/journal-clusters.md, "Restoring one cluster").</item>
 /// <item>The last copy of the map's newest version is never lost, because the journal could forget a cluster that this class still uses.
 /// </item>
 /// <item>A cluster is not restored while it is being added, because it cannot be accepted before the map lists it.</item>

@@ -40,11 +40,20 @@ internal static class Suites
         new(Compacted, "delay 1; write 1; crash 1"),
     ];
 
+    /// <summary>The further searches of <c>build.ps1 prove</c>. With the bound <c>deliver</c>, the events arrive in every order.</summary>
     private static readonly ExhaustiveSearch[] s_large =
     [
-        new(ThreeWithLearner, "promote 1; crash 1"),
+        new(Three, "cut 1; timeout 1; write 1; read 1"),
+        new(Two, "remove 1; delay 1; restore 1; timeout 1"),
+        new(OneWithLearner, "write 1; move 1; timeout 1; delay 1"),
+        new(Three, "remove 1; delay 2; crash 1"),
+        new(Three, "deliver; write 1; timeout 1"),
+        new(Two, "deliver; remove 1; read 1; crash 1; write 1"),
+        new(TwoWithLearner, "promote 1; delay 1; wipe 1; tick 1"),
+        new(ThreeWithLearner, "promote 1; crash 1; cut 1"),
         new(Four, "cut 1; timeout 1"),
         new(Five, "timeout 1; wipe 1"),
+        new(Five, "timeout 1; restore 1"),
     ];
 
     public static List<ISearch> GetShort(ulong seed) => [.. s_small, .. Walk(seed, searches: 40)];

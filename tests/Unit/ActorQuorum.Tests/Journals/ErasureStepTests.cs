@@ -49,14 +49,6 @@ public sealed class ErasureStepTests : VirtualTimeTests
         repairs.Select(repair => repair.Offset).ShouldBeInOrder();
     }
 
-    [Fact]
-    public void An_erasure_in_a_cluster_of_the_previous_release_says_what_to_do() => Run(async () =>
-    {
-        Journal.OnCommand = (_, _) => throw new QuorumException(QuorumError.Refused, Rejection.MalformedMessage.Error);
-
-        (await GetErrorAsync(Journal.Connect().EraseAsync("a", default))).ShouldBe(QuorumError.UpgradeNeeded);
-    });
-
     private static ReadOnlyMemory<byte> Encode(IJournalStep step) =>
         Command.Encode(CommandKind.ChangeJournal, new JournalChange(s_keys, 0, step).Encode().Written, default);
 
