@@ -91,7 +91,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>Whether a member is among those that confirmed the previous read round, counting the leader itself.</summary>
-    private bool ConfirmsReads(MemberId id) => id == Self || FindCounted(id) is { HasConfirmedLastReads: true };
+    /// <remarks>The delegate is cached, which saves an allocation for every round.</remarks>
+    private Func<MemberId, bool> ConfirmsReads => field ??= id => id == Self || FindCounted(id) is { HasConfirmedLastReads: true };
 
     /// <summary>Sends a round to all followers if the round in progress relied on a follower whose connection was lost.</summary>
     private void AskOthersToConfirmReads(Progress lost)

@@ -66,7 +66,30 @@ public sealed class OutdatedDirectoryTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Trait("Length", "medium")]
-    public async Task An_older_copy_is_treated_like_a_lost_disk()
+    public async Task An_older_copy_that_goes_undetected_is_treated_like_a_lost_disk()
+    {
+        await RestoreOlderFilesAsync();
+        File.Delete(Path.Combine(DataDirectory, "origin"));
+
+        await ShouldHealAsync("n3 has lost entries that it had acknowledged");
+    }
+
+    [SkippableFact]
+    [Trait("Length", "medium")]
+    public async Task A_detected_copy_catches_up_and_keeps_its_directory()
+    {
+        await RestoreOlderFilesAsync();
+        Skip.If(new FileInfo(Path.Combine(DataDirectory, "origin")).Length == 0, "The file system has no creation times.");
+
+        await _cluster.StartAsync("n3", loggers: _log);
+        await Eventually.ShouldBeAsync(() => !File.Exists(Path.Combine(DataDirectory, "copied")), "n3 has caught up");
+        await _cluster.StopAsync("n2");
+        await PutEverywhereAsync("n3 counts for the quorum");
+
+        _log.Has("n3 deleted its data").ShouldBeFalse();
+    }
+
+    private async Task RestoreOlderFilesAsync()
     {
         await _cluster.StopAsync("n3");
         var copy = Directory.GetFiles(DataDirectory, "*", SearchOption.AllDirectories).ToDictionary(path => path, File.ReadAllBytes);
@@ -77,8 +100,6 @@ public sealed class OutdatedDirectoryTests : IAsyncLifetime, IDisposable
             "the leader has the acknowledgement");
         await _cluster.StopAsync("n3");
         foreach (var (path, bytes) in copy) await File.WriteAllBytesAsync(path, bytes);
-
-        await ShouldHealAsync("n3 has lost entries that it had acknowledged");
     }
 
     private static Func<NodeOptions, NodeOptions> WithTimeout(TimeSpan timeout) =>

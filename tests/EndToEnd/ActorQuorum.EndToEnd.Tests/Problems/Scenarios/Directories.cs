@@ -41,6 +41,9 @@ internal static class Directories
         await trial.PutOnAllAsync("key");
         await trial.N3.StopAsync();
         Replace(trial.N3, older);
+
+        // Without this file, the member cannot tell that its directory is a copy, as after a rollback of its whole disk.
+        File.Delete(Path.Combine(trial.N3.Member.DataDirectory, "origin"));
         await trial.N3.StartAsync();
 
         // While the others have a majority, the problem ends after four election timeouts.
