@@ -25,7 +25,7 @@ internal static class ProblemTable
         new(SmallDisk, Disks.FillOnlyMember(freeMiB: 400), "Free some space"),
 
         new(OtherCluster, Directories.SplitOffAsync, "remove this member from that cluster"),
-        new(CopiedDirectory, Directories.CopyWhileVoterIsDownAsync, "start all voters") { With = NoLeader },
+        new(CopiedDirectory, Directories.CopyWhileVoterIsDownAsync, "start all members") { With = NoLeader },
         new(NoLeader, Directories.CopyWhileVoterIsDownAsync, "Start all voters"),
         new(OutdatedDirectory, Directories.RollBackAsync, "copy the leader's data automatically, if the others have a majority"),
         new(CannotVote, Directories.LoseWhileVoterIsDownAsync, "Start the other members"),
