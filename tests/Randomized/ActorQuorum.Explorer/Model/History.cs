@@ -13,10 +13,11 @@ namespace ActorQuorum.Explorer.Model;
 internal sealed record Rollback(int Leader, bool IsAlone, long LastIndex, long LastTerm);
 
 /// <summary>
-/// What has happened in a run, as an observer of all nodes knows it. After every turn, it checks the safety properties of Raft (figure 3).
+/// The commits and elections of a run, as an observer of all nodes sees them. After every turn, it checks the safety properties of
+/// Raft (figure 3).
 /// </summary>
 /// <remarks>
-/// The manual promises nothing about entries once the files of a majority were restored, except that the next leader skips revisions. So if
+/// The manual promises nothing about entries once the files of a majority were restored, except that the next leader skips revisions. If
 /// such a leader lacks a committed entry, the history is <see cref="IsRolledBack"/>, and the run ends.
 /// </remarks>
 internal sealed class History

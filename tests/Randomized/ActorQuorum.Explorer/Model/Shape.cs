@@ -30,7 +30,7 @@ internal enum Tuning
     NoWaiters = 32,
 }
 
-/// <summary>What stays the same throughout a run. The nodes are numbered from 1, and the initial voters come first.</summary>
+/// <summary>The size and the settings of a cluster. The nodes are numbered from 1, and the initial voters come first.</summary>
 /// <param name="Voters">The number of initial members.</param>
 /// <param name="Spares">The number of further nodes, which wait to be added.</param>
 /// <param name="Tuning">The settings of all nodes.</param>

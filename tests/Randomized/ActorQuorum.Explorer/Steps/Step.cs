@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace ActorQuorum.Explorer.Steps;
 
-/// <summary>What a step does with its numbers A and B. A set of nodes is written as its digits.</summary>
+/// <summary>The kinds of steps, each with up to two numbers A and B. A set of nodes is written as its digits.</summary>
 internal enum StepKind
 {
     /// <summary>The next A events arrive, oldest first. Zero means until none is left.</summary>

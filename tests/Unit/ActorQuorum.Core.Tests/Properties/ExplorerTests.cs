@@ -3,7 +3,7 @@ using ActorQuorum.Explorer.Steps;
 
 namespace ActorQuorum.Core.Tests.Properties;
 
-/// <summary>What the explorer's results rest on. Its searches run in <c>build.ps1 prove explore</c>.</summary>
+/// <summary>Tests the explorer itself. Its searches run in <c>build.ps1 prove explore</c>.</summary>
 public sealed class ExplorerTests
 {
     private const string Busy =
