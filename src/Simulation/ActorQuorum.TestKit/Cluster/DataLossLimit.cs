@@ -20,7 +20,8 @@ internal sealed class DataLossLimit(SimulatedCluster cluster)
     private readonly List<RequestedChange> _requested = [];
 
     /// <summary>Whether the node may suffer this loss now, in addition to the losses from which the cluster has not recovered.</summary>
-    public bool Allows(SimulatedNode node, DataLoss loss) => Holds(changed: [], node, loss);
+    /// <remarks>Assumption: no disk is lost during the bootstrap, which ends with the first commit.</remarks>
+    public bool Allows(SimulatedNode node, DataLoss loss) => cluster.Committed > 0 && Holds(changed: [], node, loss);
 
     /// <summary>Whether these members may be removed or promoted now.</summary>
     public bool AllowsChangeOf(IEnumerable<MemberId> members) => Holds(members, victim: null, DataLoss.None);

@@ -237,7 +237,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// </summary>
     /// <remarks>
     /// The fault is skipped during the bootstrap. An initial member that then lost its disk could return with a lower incarnation
-    /// (directory ID), which the others would ignore forever. Assumption: no clock is set back during the bootstrap.
+    /// (directory ID), which the others would ignore forever. Assumption: no disk is lost during the bootstrap.
     /// </remarks>
     private void SetWallClock(SimulatedNode node)
     {
