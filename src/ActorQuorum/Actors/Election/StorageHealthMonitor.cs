@@ -71,7 +71,7 @@ internal sealed class StorageHealthMonitor(
         {
             var description =
                 $"The data directory of {replica.Name} is a copy, and may be missing acknowledged writes until the member has caught up.";
-            var remedy = "If no leader is elected, start all members. If one is permanently lost and these files come from a backup, "
+            var remedy = "If no leader is elected, start all members. If one cannot be started and these files come from a backup, "
                 + "stop all members and run `aq recover` on the one with the newest data. "
                 + $"If the files were only moved, delete {stamp.Path} instead, and restart the member.";
             problems.Set(new(ProblemKind.CopiedDirectory, description, remedy));

@@ -45,9 +45,9 @@ internal static class MemoryCorruption
         if (Read(store, Key) is { } value && value != Intact) FlipBit(store, Key);
     }
 
-    /// <summary>Whether a running node neither has a flipped bit in <see cref="Key"/>, nor waits for the repair of one.</summary>
-    public static bool IsIntact(SimulatedNode node) => !node.Actors!.View.IsDivergent
-        && (node.View.Index.HasFiles || node.ReadChecksum(Key) is not { } crc || crc == Crc32C.Append(0, Encoding.UTF8.GetBytes(Intact)));
+    /// <summary>Whether a running node has a flipped bit in <see cref="Key"/>.</summary>
+    public static bool IsFlipped(SimulatedNode node) =>
+        !node.View.Index.HasFiles && node.ReadChecksum(Key) is { } crc && crc != Crc32C.Append(0, Encoding.UTF8.GetBytes(Intact));
 
     /// <summary>Returns the newest value of a key, or null. Reads the index directly, because an alarm can block queries.</summary>
     public static string? Read(KeyValueStore store, string key) =>

@@ -107,12 +107,24 @@ internal sealed class MinimalQuorumCheck(SimulatedCluster cluster, ulong seed)
     }
 
     /// <summary>Whether the nodes include a majority with intact data, or all voters if none of them needs a new directory.</summary>
-    private static bool IsQuorum(List<SimulatedNode> nodes, Membership membership)
+    private bool IsQuorum(List<SimulatedNode> nodes, Membership membership)
     {
-        var losses = nodes.Where(node => node.CanVote && MemoryCorruption.IsIntact(node))
+        var losses = nodes.Where(node => node.CanVote && !AwaitsRepair(node))
             .ToDictionary(node => node.Id, node => DataLossLimit.GetLoss(node, membership));
         DataLoss GetLoss(MemberId id) => losses.GetValueOrDefault(id, DataLoss.Total);
         return Majority.IsReached(membership, id => GetLoss(id) == DataLoss.None)
             || membership.Members.All(member => member.IsLearner || GetLoss(member.Id) != DataLoss.Total);
+    }
+
+    /// <summary>Whether a bit flip makes the node differ from the majority, so that the cluster will replace its state.</summary>
+    /// <remarks>
+    /// A leader's snapshot can spread the flipped value to a majority, and the intact node is then the one that differs. Assumption: memory
+    /// keeps what was written to it.
+    /// </remarks>
+    private bool AwaitsRepair(SimulatedNode node)
+    {
+        if (node.Actors!.View.IsDivergent) return true;
+        var agreeing = cluster.RunningNodes.Count(other => MemoryCorruption.IsFlipped(other) == MemoryCorruption.IsFlipped(node));
+        return 2 * agreeing <= cluster.RunningNodes.Count();
     }
 }
