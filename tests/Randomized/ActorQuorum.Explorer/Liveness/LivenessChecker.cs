@@ -4,7 +4,7 @@ using ActorQuorum.Explorer.States;
 namespace ActorQuorum.Explorer.Liveness;
 
 /// <summary>
-/// Checks that a state is no dead end. It runs each quorum alone, because starting all nodes first would hide a cluster that needs more than
+/// Checks that a state is no dead end. It runs each quorum alone, because starting all nodes would hide a cluster that needs more than
 /// a quorum. It then runs all nodes, and each leader that has no quorum by itself.
 /// </summary>
 /// <remarks>
