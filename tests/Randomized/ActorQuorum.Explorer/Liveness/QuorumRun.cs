@@ -86,7 +86,10 @@ internal sealed class QuorumRun
         // Dissertation §4.2.3, §9.6: neither a removed member nor a timer disturbs a healthy leader.
         var leader = Running.Where(node => node.IsLeader).MaxBy(node => node.Core.Term)!;
         var term = leader.Core.Term;
-        if (RunUntil(() => !leader.IsLeader || leader.Core.Term != term, 3 * Shape.TicksPerTimeout))
+        var wasDeposed = RunUntil(() => !leader.IsLeader || leader.Core.Term != term, 3 * Shape.TicksPerTimeout);
+
+        // A sole voter that has elected itself on a copy stops when it meets a newer log, because it cannot know what was committed.
+        if (wasDeposed && !leader.IsStopped)
             throw Fail("StableLeader", $"{leader.Number} has lost its leadership without a fault");
     }
 

@@ -56,7 +56,8 @@ internal static class Suites
         new(Five, "timeout 1; restore 1"),
     ];
 
-    public static List<ISearch> GetShort(ulong seed) => [.. s_small, .. Walk(seed, searches: 40)];
+    /// <summary>Most walks are the same for every seed, so that CI keeps finding the bugs that they have once found.</summary>
+    public static List<ISearch> GetShort(ulong seed) => [.. s_small, .. Walk(seed: 1, searches: 36), .. Walk(seed + 1, searches: 4)];
 
     public static List<ISearch> GetLong(ulong seed) => [.. s_large, .. s_small, .. Walk(seed, searches: 100)];
 
