@@ -76,7 +76,7 @@ internal static class Shortcuts
         ["new member with the newest roster gets no votes"] = 1098,
         ["no sync mark after the last batch of an idle log"] = 33,
         ["old-term entry committed by counting"] = 3,
-        ["older copy not noticed"] = 31,
+        ["older copy not noticed"] = 123,
         ["password read only once"] = 9,
         ["previous entry not compared"] = 6,
         ["purge leaves the value files"] = 5,

@@ -43,10 +43,8 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
                 "OnlyInTerm = payload.Span is [_, 14, ..] ? 0 : Core.Term")),
         Bug("hung disk not reported", "HungDiskIsReported", ["HungDisk"],
             new Edit(Core + "RaftCore.Trouble.cs", ": IsDiskHung ? MemberHealthIssue.DiskHung", "")),
-        // With the leader's limit on probes, the member only stays behind until the next election, so this bug removes the limit too.
-        Bug("older copy not noticed", "NoMessageStorm", ["OldCopy"],
-            new Edit(Core + "RaftCore.Trouble.cs", "CanVote && !hasEntry && !IsIgnoredByLeader;", "hasEntry && !hasEntry;"),
-            new Edit(Core + "RaftCore.Replication.cs", "follower.IsProbeInFlight = rejection.MatchIndex <= follower.MatchIndex;", "")),
+        Bug("older copy not noticed", "LostEntriesAreReported", ["OldCopy"],
+            new Edit(Core + "RaftCore.Trouble.cs", "CanVote && !hasEntry && !IsIgnoredByLeader;", "hasEntry && !hasEntry;")),
         Bug("new directory depends on the wall clock", "Liveness", ["WallClock", "Wipe"],
             new Edit("src/ActorQuorum/DataDirectories/Incarnations.cs",
                 "Math.Max(now, (Volatile.Read(ref _highestKnown) >> RandomBits) + 1)", "now + 1")),

@@ -15,6 +15,7 @@ internal sealed class ReleaseEquivalenceProperties(int seed)
     private readonly Random _random = new(seed);
     private readonly Func<string, long, byte[], string> _released = ReleasedCode.CreateStore();
     private readonly Func<string, long, byte[], string> _current = ComparedStore.Create();
+    private long _level;
 
     [PropertyTest("release-equivalence", seeds: 12)]
     public static void The_last_release_applies_each_command_like_the_current_code(ulong seed) =>
@@ -85,7 +86,9 @@ internal sealed class ReleaseEquivalenceProperties(int seed)
 
     private void Send(long index, byte[] command)
     {
-        Compare("query", bytes: command);
+        // A member serves nothing below the previous release's level, and only there did that release hash the keys differently.
+        var isUnservedHash = _level < FeatureLevel.Previous && command is [_, (byte)CommandKind.HashKV, ..];
+        if (!isUnservedHash) Compare("query", bytes: command);
 
         // Only a newer leader knows such a command, and it holds it back.
         if (CommandSet.Current.GetLevel(command) is var level && level > Release.Last.Level && level != FeatureLevel.Unknown) return;
@@ -109,6 +112,7 @@ internal sealed class ReleaseEquivalenceProperties(int seed)
     private string Compare(string action, long number = 0, byte[]? bytes = null)
     {
         bytes ??= [];
+        if (action == "raise") _level = Math.Max(_level, number);
         var resultOfLastRelease = _released(action, number, bytes);
         var actual = _current(action, number, bytes);
         Check.Equal(resultOfLastRelease, actual, (action, number, bytes));

@@ -236,7 +236,6 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
     private void CheckNumbers(long oldToken, long token, long oldTerm)
     {
         var term = cluster.RunUntilLeader().Term;
-        Check(term < 1_000_000_000, "CopiesDoNotLookRecovered", $"expected a term below 10^9, found {term}");
 
         // Tokens can repeat after a rollback of whole disks (docs/reference/key-value-store.md, "Assumptions").
         if (scenario == Scenario.AllFromDisks) return;

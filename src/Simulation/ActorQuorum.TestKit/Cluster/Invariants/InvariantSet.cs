@@ -190,6 +190,7 @@ internal sealed class InvariantSet
         [
             new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten(),
             shared._votes, new DurableIndexIsOnDisk(shared.Coverage), new HungDiskIsReported(shared.Coverage),
+            new LostEntriesAreReported(),
             new FollowerTrustsOnlyItsLeader(), new OnlyNeededSnapshotsAreInstalled(shared.Coverage), shared._leaseDecisions,
             new EntriesReadEqualLog(shared.Coverage),
         ];
