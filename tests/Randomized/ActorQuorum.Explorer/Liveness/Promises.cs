@@ -44,7 +44,11 @@ internal static class Promises
         running.Count == world.Shape.Nodes
         && ListConfigurations(world, running).All(membership =>
             membership.Members.All(member => TakesPart(world, membership, member)))
-        && (!world.History.HasRestoredMajority || world.History.MembershipIndex <= 1);
+        && (!world.History.HasRestoredMajority || HasOneConfiguration(world));
+
+    private static bool HasOneConfiguration(World world) =>
+        world.History.MembershipIndex <= 1 && world.Nodes.All(node =>
+            node.Core.MembershipIndex <= 1 || node.Core.Membership.Encode().SequenceEqual(world.History.Membership.Encode()));
 
     /// <summary>A sole voter's copy also waits for a learner that has a newer log, but may not campaign with it yet.</summary>
     private static bool TakesPart(World world, Membership membership, ClusterMember member)
