@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Explorer.Model;
 using ActorQuorum.Explorer.Steps;
@@ -98,9 +99,17 @@ internal sealed class QuorumRun
         var membership = _world.History.Membership;
         return HasServed() && !membership.IsJoint && membership.Members.All(member =>
             !member.IsPending && _world[(int)member.Id.Value] is { Core: { CanVote: true, IsCopy: false } core } node
-            && core.HealthIssue == MemberHealthIssue.None && !core.Leader.IsNone && node.Disk.Incarnation == member.Incarnation
+            && core.HealthIssue == MemberHealthIssue.None && !core.Leader.IsNone && IsRecorded(node, member)
             && node.AppliedIndex == _world.History.Committed.Length && core.Log.LastIndex == node.AppliedIndex);
     }
+
+    /// <summary>
+    /// Whether the cluster has recorded the node's directory. It never does if it has accepted a copy of an older directory, and the node
+    /// then returns to a newer one. Assumption: a member that has run on a copy never returns to the original directory.
+    /// </summary>
+    private static bool IsRecorded(Node node, ClusterMember member) =>
+        node.Disk.Incarnation == member.Incarnation
+        || (member.Incarnation != 0 && node.Disk.Incarnation > member.Incarnation && node.MayHaveForgotten);
 
     /// <summary>A member that has elected itself on an outdated copy stops within seconds once the other members reach it.</summary>
     private void CheckSplitEnds(Rollback rollback)
