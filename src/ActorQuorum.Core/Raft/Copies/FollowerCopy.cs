@@ -1,6 +1,6 @@
 namespace ActorQuorum.Core.Raft.Copies;
 
-/// <summary>What a leader knows about a follower that runs on a copied data directory (see <see cref="OwnDirectory"/>).</summary>
+/// <summary>A leader's record of a follower that runs on a copied data directory (see <see cref="OwnDirectory"/>).</summary>
 /// <param name="Id">The ID of the follower's start on the copy.</param>
 /// <param name="Index">
 /// The first entry that the leader appended after it had heard from that start. The follower counts for quorums once it has this entry and

@@ -14,10 +14,10 @@ namespace ActorQuorum.Core.Raft.Copies;
 /// <item>C is restored from older files, and is back in A's term.</item>
 /// <item>A resumes, and commits another write at the same index with C.</item>
 /// </list>
-/// <para>So each start on a copy has a random <see cref="CopyId"/>, which the member states in its replies. When a leader sees a new ID, it
-/// appends an entry (<see cref="FollowerCopy"/>). The copy counts again once it has that entry, and the entry was committed by a quorum
-/// without copies, or by all voters. Such a commit proves that no later leader existed when the copy started. It also voids the forgotten
-/// votes, because their candidates lack the entry and can no longer win (§5.4.1).</para>
+/// <para>To prevent that, each start on a copy has a random <see cref="CopyId"/>, which the member states in its replies.
+/// When a leader sees a new ID, it appends an entry (<see cref="FollowerCopy"/>). The copy counts again once it has that entry, and the
+/// entry was committed by a quorum without copies, or by all voters. Such a commit proves that no later leader existed when the copy
+/// started. It also voids the forgotten votes, because their candidates lack the entry and can no longer win (§5.4.1).</para>
 /// </remarks>
 internal sealed class OwnDirectory(bool isCopy, bool isConfirmed, ulong copyId, TimeSpan listenTime)
 {

@@ -1,6 +1,8 @@
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>What faults have done to the data directory of a simulated node, until the node has recovered from the other members.</summary>
+/// <summary>
+/// The damage to the data directory of a simulated node, which lasts until the node has recovered from the other members.
+/// </summary>
 internal enum DataLoss
 {
     None,

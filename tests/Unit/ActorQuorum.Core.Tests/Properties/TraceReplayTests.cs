@@ -2,7 +2,7 @@ using ActorQuorum.Explorer.Searches;
 
 namespace ActorQuorum.Core.Tests.Properties;
 
-/// <summary>Traces with which the explorer has found a fault. Each is followed by the explorer's liveness checks.</summary>
+/// <summary>Traces with which the explorer has found a fault. Each replay ends with the liveness checks.</summary>
 [Trait("Row", "CO-8")]
 [Trait("Kind", "gate")]
 public sealed class TraceReplayTests
